@@ -1,4 +1,5 @@
-//! The one test binary of the workspace, with a module for each kind of test. The harness is the library in `src`.
+//! The one test binary of the workspace, with a module for each kind of test. The harness is the
+//! library in `src`.
 
 mod cli;
 mod nemesis;

@@ -1,4 +1,5 @@
-//! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
+//! What each release left behind still works. `tests/released/README.md` lists the fixtures and how
+//! they were made.
 
 mod data;
 mod golden;

@@ -1,4 +1,5 @@
-//! Real servers, alone and in clusters: their interfaces, their membership, and what must not stop them.
+//! Real servers, alone and in clusters: their interfaces, their membership, and what must not stop
+//! them.
 
 mod addresses;
 mod api;

@@ -1,4 +1,5 @@
-//! The core in virtual time, without processes: stories, random clusters, planted bugs, fuzzing and memory use.
+//! The core in virtual time, without processes: stories, random clusters, planted bugs, fuzzing and
+//! memory use.
 
 mod allocations;
 mod cost;

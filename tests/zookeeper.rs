@@ -1,4 +1,5 @@
-//! Compatibility with ZooKeeper: its protocol, its clients, its tools and settings, and migration from it.
+//! Compatibility with ZooKeeper: its protocol, its clients, its tools and settings, and migration
+//! from it.
 
 mod answer;
 mod clickhouse;

@@ -1,6 +1,7 @@
-//! What a write costs a cluster of three: batches of 200-byte writes to random znodes, from the request to the reply, with
-//! every message between members encoded and decoded. Also a single ack, of nothing new and of a batch. Run it with
-//! `cargo bench --bench step`. The items are writes, and a last table shows allocations.
+//! What a write costs a cluster of three: batches of 200-byte writes to random znodes, from the
+//! request to the reply, with every message between members encoded and decoded. Also a single ack,
+//! of nothing new and of a batch. Run it with `cargo bench --bench step`. The items are writes, and
+//! a last table shows allocations.
 //!
 //! The work in [`fixed_rounds`] is the same in every run, so its instructions can be counted.
 
@@ -162,7 +163,8 @@ impl Load {
         load
     }
 
-    /// Writes of one member's clients. Those of one client arrive together, as they do from a socket.
+    /// Writes of one member's clients. Those of one client arrive together, as they do from a
+    /// socket.
     fn batch(&mut self, size: u64) -> Vec<NodeInput> {
         let (first, data) = (self.rng.below(CLIENTS), Bytes::from(vec![7; 200]));
         let write = |at| {

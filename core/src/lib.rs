@@ -1,12 +1,14 @@
 //! Otterkeeper's core: a coordination service on Raft as one deterministic state machine.
 //!
-//! It has no clock, sockets or files. Your program, the driver, owns a `node::Node` and supplies them.
+//! It has no clock, sockets or files. Your program, the driver, owns a `node::Node` and supplies
+//! them.
 //!
 //! # The driver's duties
 //!
 //! 1. **Format each member's disk once,** with `Records::format`, when you found the cluster or add
 //!    the member. Start the node with `Node::open`, which refuses a blank disk. A member whose disk
-//!    is lost, or restored from a copy, has forgotten its votes: remove it, and add one with a new ID.
+//!    is lost, or restored from a copy, has forgotten its votes: remove it, and add one with a new
+//!    ID.
 //! 2. **Start with fresh, secret entropy,** and a `Boot` that the written records allow: all synced
 //!    ones, then any prefix of the rest.
 //! 3. **Call `handle`** whenever an input arrives, and no later than `deadline()`. `now` is Unix

@@ -1,5 +1,5 @@
-//! Builds the page for a server that carries it, unless `cargo xtask web` has done so. `cargo install --git` has no other
-//! moment for it.
+//! Builds the page for a server that carries it, unless `cargo xtask web` has done so.
+//! `cargo install --git` has no other moment for it.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,5 +1,6 @@
-//! The command line. This file lists the commands and turns their outcomes into exit codes; each command has
-//! a file of its own, in the folder of its group in `--help`. `args`, `console` and `remote` hold what they share.
+//! The command line. This file lists the commands and turns their outcomes into exit codes; each
+//! command has a file of its own, in the folder of its group in `--help`. `args`, `console` and
+//! `remote` hold what they share.
 
 mod access;
 mod args;
@@ -172,7 +173,8 @@ pub fn main() -> ExitCode {
     code
 }
 
-/// Treats empty environment variables as unset, because container templates often leave variables empty.
+/// Treats empty environment variables as unset, because container templates often leave variables
+/// empty.
 fn without_empty_variables(command: clap::Command) -> clap::Command {
     let names_nothing = |arg: &Arg| {
         let value = arg.get_env().and_then(std::env::var_os);
@@ -189,8 +191,8 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
         .mut_subcommands(without_empty_variables)
 }
 
-/// Prints help or the version if the arguments ask for it. Otherwise reports in one line what is wrong with
-/// them.
+/// Prints help or the version if the arguments ask for it. Otherwise reports in one line what is
+/// wrong with them.
 fn misused(error: &clap::Error) -> ExitCode {
     if !error.use_stderr() || error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         // If the output is closed, there is nothing left to do.

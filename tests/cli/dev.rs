@@ -12,7 +12,8 @@ use otterkeeper_tests::process::{
 };
 use serde_json::{Value, json};
 
-/// Members drop a silent connection after 3 s, wait 2 s for a new one, and then try the other address that they know.
+/// Members drop a silent connection after 3 s, wait 2 s for a new one, and then try the other
+/// address that they know.
 const SPLIT_TIME: Duration = Duration::from_secs(8);
 
 struct Dev {
@@ -128,7 +129,8 @@ fn id(number: &Value) -> usize {
     number.as_u64().unwrap() as usize
 }
 
-/// Cuts off the leader, restarts a node of each side, and checks with the nodes themselves that nothing gets across.
+/// Cuts off the leader, restarts a node of each side, and checks with the nodes themselves that
+/// nothing gets across.
 fn split_holds(dev: &Dev) {
     dev.leader();
     let state = dev.run("split");

@@ -1,5 +1,5 @@
-//! The commands that `lock`, `elect`, `queue take` and `service register` run: they have ended, with everything that
-//! they started, before anything is released.
+//! The commands that `lock`, `elect`, `queue take` and `service register` run: they have ended,
+//! with everything that they started, before anything is released.
 
 use core::time::Duration;
 use std::fs;
@@ -120,8 +120,8 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
         return;
     }
     let bench = Bench::new();
-    // The work is a grandchild, once in a process group of its own, which `timeout` makes. It is killed if it ignores the
-    // signal.
+    // The work is a grandchild, once in a process group of its own, which `timeout` makes. It is
+    // killed if it ignores the signal.
     let in_a_group = format!("timeout 60 sh -c '{WORK}'; echo over");
     let stubborn = format!("sh -c 'trap \"\" TERM; {WORK}'; echo over");
     let plain = format!("sh -c '{WORK}'; echo over");
@@ -196,8 +196,8 @@ fn an_entry_goes_back_when_its_work_is_ended() {
     let left = otterkeeper(&["queue", "take", "--server", bench.server(), "jobs"]);
     assert_eq!(left.stdout, b"one\n");
 
-    // A script must not go on with an entry that it did not get. A shell ends its loop only if Ctrl-C has killed the
-    // command.
+    // A script must not go on with an entry that it did not get. A shell ends its loop only if
+    // Ctrl-C has killed the command.
     for (words, signal) in [
         (&["queue", "take", "jobs"][..], Signal::TERM),
         (&["watch", "/"], Signal::INT),

@@ -1,5 +1,5 @@
-//! Typical first mistakes on the command line: standard error names each one and the way out, and the exit
-//! code tells a wrong command from a failure. None of them does harm.
+//! Typical first mistakes on the command line: standard error names each one and the way out, and
+//! the exit code tells a wrong command from a failure. None of them does harm.
 
 use std::fs;
 use std::net::TcpListener;

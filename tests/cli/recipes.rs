@@ -1,5 +1,6 @@
-//! The recipes on the command line against a real server: locks, elections, queues, groups, services and
-//! settings. Other tests check their promises; this one checks what a user types and reads.
+//! The recipes on the command line against a real server: locks, elections, queues, groups,
+//! services and settings. Other tests check their promises; this one checks what a user types and
+//! reads.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};

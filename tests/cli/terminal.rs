@@ -1,5 +1,5 @@
-//! The shell on a terminal, as its users see it: the test presses keys in a pseudo-terminal and reads what
-//! appears there.
+//! The shell on a terminal, as its users see it: the test presses keys in a pseudo-terminal and
+//! reads what appears there.
 
 use core::time::Duration;
 use std::fs::{self, File};
@@ -21,7 +21,8 @@ use rustix::process::{ioctl_tiocsctty, setsid};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
 
-/// The line editor prints this when it begins to read keys one by one; the prompt comes with every redraw.
+/// The line editor prints this when it begins to read keys one by one; the prompt comes with every
+/// redraw.
 const READY: &str = "\x1b[?2004h";
 const ENTER: &str = "\r";
 const TAB: &str = "\t";
@@ -75,8 +76,8 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).expect("it reads");
     }
 
-    /// Waits until a text appears, drops the output up to its end, and returns what stood before it. Returns
-    /// `None` if it does not appear.
+    /// Waits until a text appears, drops the output up to its end, and returns what stood before
+    /// it. Returns `None` if it does not appear.
     fn appears(&mut self, text: &str, timeout: Duration) -> Option<String> {
         let until = Instant::now() + timeout;
         loop {
@@ -287,7 +288,8 @@ fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
     }
 }
 
-/// A command under a lock has the terminal, and the keys of the shell work as for any other command.
+/// A command under a lock has the terminal, and the keys of the shell work as for any other
+/// command.
 #[test]
 fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     if skip_unless_linux("/proc") {
@@ -307,7 +309,8 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     let work = terminal.shows(".");
     terminal.press(CONTROL_Z);
     terminal.shows("Stopped");
-    // The shell goes on when its own child has stopped; the work may still read a key until it has too.
+    // The shell goes on when its own child has stopped; the work may still read a key until it has
+    // too.
     let state = || fs::read_to_string(format!("/proc/{work}/stat")).unwrap_or_default();
     wait_until("the work is stopped", state, |state| state.contains(") T "));
     terminal.press("fg\r");

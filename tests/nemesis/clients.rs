@@ -1,4 +1,5 @@
-//! The clients of the cluster: each one does its work again and again, and notes what it was told. `judge` compares that.
+//! The clients of the cluster: each one does its work again and again, and notes what it was told.
+//! `judge` compares that.
 
 mod ours;
 
@@ -33,7 +34,8 @@ pub(super) const PARENTS: [&str; 8] = [
     "/jobs",
     "/jobs/entries",
 ];
-/// New registers take the place of the old ones after this time, so that their histories stay short.
+/// New registers take the place of the old ones after this time, so that their histories stay
+/// short.
 const PERIOD_US: u64 = 2_000_000;
 const REGISTERS: u64 = 3;
 const SESSION: Duration = Duration::from_secs(6);
@@ -167,7 +169,8 @@ impl Worker {
             };
             self.note_call(called, colour, &text);
             if work == Work::Lock && colour == Colour::Unknown {
-                // The library's request to give the lock back may be lost too. The end of the session does it.
+                // The library's request to give the lock back may be lost too. The end of the
+                // session does it.
                 return;
             }
             sleep(Duration::from_micros(self.rng.between(500, 5_000))).await;
@@ -305,7 +308,8 @@ impl Worker {
         match lock.set_data("/counter", next.as_bytes(), None).await {
             Ok(_) => {
                 self.notes.counted += 1;
-                // The library gives the lock back too, but gives up if the connection is reset. Then this session must end.
+                // The library gives the lock back too, but gives up if the connection is reset.
+                // Then this session must end.
                 match client.delete(lock.lock_path(), None).await {
                     Ok(()) | Err(Error::NoNode) => Ok((Colour::Done, format!("counted to {next}"))),
                     Err(error) => Err(error),

@@ -39,7 +39,8 @@ pub(super) enum Fault {
     SlowDisk,
     /// The disk of a member takes nothing for a while.
     FullDisk,
-    /// The disk of a member fails. The member ends, and is started again with a new one that has the same files.
+    /// The disk of a member fails. The member ends, and is started again with a new one that has
+    /// the same files.
     FailingDisk,
     /// A member gets a new certificate, and another one, which is started again, must accept it.
     Renew,
@@ -47,7 +48,8 @@ pub(super) enum Fault {
     Damage,
     /// A member loses its disk, and is replaced without a removal.
     Replace,
-    /// A member is replaced by a learner, which serves the lock's holder for a while and is then promoted.
+    /// A member is replaced by a learner, which serves the lock's holder for a while and is then
+    /// promoted.
     Learner,
     /// As `Learner`, but the learner is cut off for longer than a session.
     IsolateLearner,
@@ -59,7 +61,8 @@ pub(super) enum Fault {
     HungDisk,
     /// As `HungDisk`, and then the member is cut off too.
     IsolateHungDisk,
-    /// The member of the lock's holder is removed, and runs on for longer than a session. Then it is added with an empty disk.
+    /// The member of the lock's holder is removed, and runs on for longer than a session. Then it
+    /// is added with an empty disk.
     Remove,
 }
 

@@ -1,5 +1,5 @@
-//! One lock, one holder, as real clients see it. `contenders.py` runs kazoo clients that compete for a lock, and records
-//! when each of them believes that it holds the lock and is connected.
+//! One lock, one holder, as real clients see it. `contenders.py` runs kazoo clients that compete
+//! for a lock, and records when each of them believes that it holds the lock and is connected.
 
 use core::ops::Range;
 use std::io::{BufRead, BufReader, Write};
@@ -10,8 +10,9 @@ use serde_json::Value;
 
 use super::history::{Colour, History};
 
-/// How long a client stays exempt after it was frozen, in microseconds: one session timeout. It may first read a pong that
-/// waited in its socket, and then needs its read timeout to notice that the server is silent.
+/// How long a client stays exempt after it was frozen, in microseconds: one session timeout. It may
+/// first read a pong that waited in its socket, and then needs its read timeout to notice that the
+/// server is silent.
 const THAW_US: u64 = 4_000_000;
 
 /// The running clients.
@@ -41,7 +42,8 @@ impl Contenders {
         contenders
     }
 
-    /// Returns when a client that prefers the first of these servers holds the lock. It keeps it until `release`.
+    /// Returns when a client that prefers the first of these servers holds the lock. It keeps it
+    /// until `release`.
     pub(super) fn hold(&mut self, servers: &str) {
         let reply = self.ask(&format!("hold {servers}"));
         assert_eq!(reply, "held", "a client gets the lock at {servers}");
@@ -151,7 +153,8 @@ impl Record {
         wrong
     }
 
-    /// The intervals without the times in which a frozen client is exempt, in the order in which they begin.
+    /// The intervals without the times in which a frozen client is exempt, in the order in which
+    /// they begin.
     fn holds_while_running(&self) -> Vec<Hold> {
         let mut holds = self.holds.clone();
         for gap in &self.frozen {
@@ -179,7 +182,8 @@ impl Hold {
 mod tests {
     use super::*;
 
-    /// Judges intervals of (client, token, from, to) and gaps of (from, to), with times in milliseconds.
+    /// Judges intervals of (client, token, from, to) and gaps of (from, to), with times in
+    /// milliseconds.
     fn judge(holds: &[(u64, u64, u64, u64)], frozen: &[(u64, u64)], seconds: u64) -> String {
         let span = |from: u64, to: u64| from * 1_000..to * 1_000;
         let holds = holds.iter().map(|&(client, token, from, to)| Hold {

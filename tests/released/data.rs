@@ -34,14 +34,16 @@ use crate::server::lifecycle::wait_for_state;
 /// The identity of the client that read everything.
 const ANN: &str = "ann:secret";
 
-/// The directories of a cluster that was killed while a session was open, and what that session had read.
+/// The directories of a cluster that was killed while a session was open, and what that session had
+/// read.
 pub(super) struct Fixture {
     /// Holds `members.tar.gz` and `read.txt`.
     folder: &'static str,
     members: [u64; 3],
     /// Members 1 to `founders` were started with `--peer`; the others joined.
     founders: u64,
-    /// The logs record the addresses: member N has HTTP on `port + N`, and ZooKeeper's protocol 100 above that.
+    /// The logs record the addresses: member N has HTTP on `port + N`, and ZooKeeper's protocol 100
+    /// above that.
     port: u64,
 }
 
@@ -87,7 +89,8 @@ impl Fixture {
         self.folder.ends_with("swapped")
     }
 
-    /// Unpacks the directories for servers that are not started yet. The listener reserves their ports.
+    /// Unpacks the directories for servers that are not started yet. The listener reserves their
+    /// ports.
     pub(super) fn prepare(&self) -> (TcpListener, Cluster) {
         let ports = lock_fixed_ports(self.port as u16);
         let mut cluster = Cluster::prepare(0, &[]);
@@ -310,7 +313,8 @@ fn read_by_the_library(fixture: &Fixture) {
     }
 }
 
-/// Checks that the state behind the tree of `make_data.py` came along: counters, repeated writes, the quota and the session.
+/// Checks that the state behind the tree of `make_data.py` came along: counters, repeated writes,
+/// the quota and the session.
 fn assert_writes_continue(fixture: &Fixture, cluster: &Cluster) {
     let mut session = fixture.resume(&cluster.member(cluster.count() - 1).http);
     // A change that was made is not made again.
@@ -438,7 +442,8 @@ fn import_with_quota(file: &str) {
     assert_eq!(quota(&exported), quota(&text(file)));
 }
 
-/// Imports a file into a new cluster, checks that an export has the same znodes, and returns that export.
+/// Imports a file into a new cluster, checks that an export has the same znodes, and returns that
+/// export.
 fn import_and_export(name: &str) -> String {
     let cluster = Cluster::start(1);
     let server = &*cluster.member(0).http;

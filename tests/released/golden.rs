@@ -1,10 +1,10 @@
-//! Bytes of every released format version: a sample of each variant of each type that goes over the wire or
-//! to disk, and its bytes in version 1. A changed line means a new version, not a new line: the old type
-//! stays beside the new one.
+//! Bytes of every released format version: a sample of each variant of each type that goes over the
+//! wire or to disk, and its bytes in version 1. A changed line means a new version, not a new line:
+//! the old type stays beside the new one.
 //!
-//! `GOLDEN=rewrite cargo test -p otterkeeper-tests golden` writes the file anew, which is right only before a
-//! version's first release. The same samples, cut and altered, show that no bytes make a decoder panic or
-//! allocate more memory than the input justifies.
+//! `GOLDEN=rewrite cargo test -p otterkeeper-tests golden` writes the file anew, which is right
+//! only before a version's first release. The same samples, cut and altered, show that no bytes
+//! make a decoder panic or allocate more memory than the input justifies.
 
 mod flight;
 mod samples;
@@ -291,8 +291,8 @@ fn golden_decoders_do_not_recurse() {
     assert_eq!(client::decode_server(&deep), Err(WireError::Malformed));
 }
 
-/// Decodes bytes within a bounded memory. A value that was read must be encoded and read back as the same
-/// value.
+/// Decodes bytes within a bounded memory. A value that was read must be encoded and read back as
+/// the same value.
 fn try_bytes(kind: &Kind, bytes: &[u8]) -> Result<Bytes, WireError> {
     let (result, peak) = peak_bytes(|| (kind.again)(bytes));
     assert!(
@@ -379,8 +379,8 @@ fn appended(encode: impl FnOnce(&mut Vec<u8>)) -> Bytes {
     bytes.into()
 }
 
-/// The snapshots of a fresh machine and of one with a session, an ephemeral znode and a znode with null data:
-/// the layout of records and the digest are frozen too.
+/// The snapshots of a fresh machine and of one with a session, an ephemeral znode and a znode with
+/// null data: the layout of records and the digest are frozen too.
 fn part() -> Kind {
     let mut machine = Machine::new();
     let fresh = machine.part(&[], u64::MAX).0;

@@ -1,8 +1,8 @@
-//! A replica with new code must apply old entries as the old code did. This module keeps a log in version 1
-//! and the state's digest after each entry. An unknown entry stops the node.
+//! A replica with new code must apply old entries as the old code did. This module keeps a log in
+//! version 1 and the state's digest after each entry. An unknown entry stops the node.
 //!
-//! `GOLDEN=rewrite cargo test -p otterkeeper-tests upgrade` writes the log anew. After a release that would
-//! hide the very mistake that the log shows.
+//! `GOLDEN=rewrite cargo test -p otterkeeper-tests upgrade` writes the log anew. After a release
+//! that would hide the very mistake that the log shows.
 
 use core::fmt::Write;
 use std::path::Path;

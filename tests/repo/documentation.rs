@@ -1,5 +1,5 @@
-//! The documentation is true: its links lead somewhere, its tables have what the code has, and its commands run
-//! (`commands`). It reads `README.md`, `CHANGELOG.md` and the pages below `docs/`.
+//! The documentation is true: its links lead somewhere, its tables have what the code has, and its
+//! commands run (`commands`). It reads `README.md`, `CHANGELOG.md` and the pages below `docs/`.
 
 mod commands;
 pub(crate) mod markdown;
@@ -187,7 +187,8 @@ fn every_difference_from_zookeeper_is_listed() {
     );
 }
 
-/// The map in `docs/architecture.md` has every package of the product, with its folder and its dependencies.
+/// The map in `docs/architecture.md` has every package of the product, with its folder and its
+/// dependencies.
 #[test]
 fn the_map_has_the_packages_of_the_product() {
     let page = Page::read(&root().join("docs/architecture.md")).expect("the page");

@@ -14,5 +14,6 @@ mod dependencies;
 mod features;
 mod layers;
 mod portable;
+mod style;
 mod text;
 mod words;

@@ -66,7 +66,8 @@ pub fn free_address() -> String {
     format!("127.0.0.1:{}", free_ports(1)[0])
 }
 
-/// Replaces the addresses in a text in one pass, because a new address may start with an old one: 21810 with 2181.
+/// Replaces the addresses in a text in one pass, because a new address may start with an old one:
+/// 21810 with 2181.
 #[must_use]
 pub fn readdress(text: &str, pairs: &[(String, String)]) -> String {
     let Some(((old, new), others)) = pairs.split_first() else {

@@ -65,7 +65,8 @@ impl Wire {
         self.send(&Jute::request(xid, op, body).framed());
     }
 
-    /// Sends bytes as they are. Whether the server has closed the connection shows at the next read.
+    /// Sends bytes as they are. Whether the server has closed the connection shows at the next
+    /// read.
     pub fn send(&mut self, bytes: &[u8]) {
         bytes.clone_into(&mut self.last);
         let _ = self.stream.write_all(bytes);

@@ -1,4 +1,5 @@
-//! Who may do what: every route, four-letter word and operation, under each security setting, against a real server.
+//! Who may do what: every route, four-letter word and operation, under each security setting,
+//! against a real server.
 
 mod caller;
 mod doors;
@@ -101,14 +102,16 @@ impl Server {
         (output.status.success(), printed.unwrap())
     }
 
-    /// Tries every door as a caller that is no administrator. Exactly those that give something in `refused` must be shut.
+    /// Tries every door as a caller that is no administrator. Exactly those that give something in
+    /// `refused` must be shut.
     #[track_caller]
     fn walk(&self, caller: &Caller, refused: &[Gives]) {
         let wrong = block_on(self.wrong_doors(caller, false, refused));
         assert!(wrong.is_empty(), "{caller:?}\n{}", wrong.join("\n"));
     }
 
-    /// As `walk`, for an administrator, who gets AdminServer commands whatever `four-letter-words` says.
+    /// As `walk`, for an administrator, who gets AdminServer commands whatever `four-letter-words`
+    /// says.
     #[track_caller]
     fn walk_as_administrator(&self, caller: &Caller, refused: &[Gives]) {
         let wrong = block_on(self.wrong_doors(caller, true, refused));

@@ -1,4 +1,5 @@
-//! The life of certificates: how they are made, checked, renewed, and what happens when they expire.
+//! The life of certificates: how they are made, checked, renewed, and what happens when they
+//! expire.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -54,7 +54,8 @@ fn only_a_fresh_ticket_for_this_server_logs_in() {
     let digest = ["digest-md5", "bob", "x", "utf-8"];
     assert_eq!(login(&cluster.member(0).zk, &digest), "sasl:bob");
 
-    // Another service's key in the keytab, after the file's two-byte header, does not make its tickets valid here.
+    // Another service's key in the keytab, after the file's two-byte header, does not make its
+    // tickets valid here.
     let read = |principal| fs::read(kdc.keytab(principal)).expect("a keytab");
     let both = [&read(SERVICE), &read("HTTP/localhost")[2..]].concat();
     fs::write(kdc.keytab(SERVICE), both).expect("there is room");

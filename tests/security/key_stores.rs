@@ -151,7 +151,8 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
     let for_address = ("/CN=one", "-addext subjectAltName=IP:127.0.0.1");
     let first = start_member(&site, 1, for_address, &[PLAIN, SECURE, JKS].concat());
 
-    // The second one checks no names, so the first must refuse it both when it dials and when it answers.
+    // The second one checks no names, so the first must refuse it both when it dials and when it
+    // answers.
     let elsewhere = ("/CN=localhost", "-addext subjectAltName=DNS:elsewhere");
     let second = start_member(&site, 2, elsewhere, "ssl.quorum.hostnameVerification=false");
     wait_for_line(&first, "its certificate is not valid for 127.0.0.1");

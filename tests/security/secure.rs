@@ -1,4 +1,5 @@
-//! Protected servers: TLS on all ports, members that recognise each other, and administration for administrators alone.
+//! Protected servers: TLS on all ports, members that recognise each other, and administration for
+//! administrators alone.
 
 use core::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::fs;

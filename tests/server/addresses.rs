@@ -1,5 +1,5 @@
-//! Servers that go by names and IPv6 addresses or listen on all addresses, and what a server says when its settings
-//! leave it alone.
+//! Servers that go by names and IPv6 addresses or listen on all addresses, and what a server says
+//! when its settings leave it alone.
 
 use std::net::TcpListener;
 

@@ -1,5 +1,5 @@
-//! The daily work over plain HTTP, and its mistakes. Each answer must have a status and a body that the description of the
-//! API allows for the request.
+//! The daily work over plain HTTP, and its mistakes. Each answer must have a status and a body that
+//! the description of the API allows for the request.
 
 mod curl;
 mod schema;

@@ -1,5 +1,5 @@
-//! The flight recorders of real servers: a leader is killed under load, and the recordings of the others tell of the
-//! election, without any data of clients.
+//! The flight recorders of real servers: a leader is killed under load, and the recordings of the
+//! others tell of the election, without any data of clients.
 
 use core::time::Duration;
 use std::fs;
@@ -108,8 +108,8 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
         .find_map(elected)
         .expect("one was elected");
     assert_eq!(elected, id(new));
-    // A death is dated by the last message that any member took. A busy follower may take that after the other one has
-    // seen its link close, so the election can begin first.
+    // A death is dated by the last message that any member took. A busy follower may take that
+    // after the other one has seen its link close, so the election can begin first.
     let asks = |event: &&SimEvent| {
         matches!(
             &event.what,
@@ -152,7 +152,8 @@ fn a_log_applied_again_comes_to_the_digests_of_the_members() {
     let create = ["create", "/secret", PAYLOAD, "--server", &server];
     let created = otterkeeper(&create);
     assert!(created.status.success(), "{created:?}");
-    // Members exchange digests now and then, and only those after the latest snapshot can be compared.
+    // Members exchange digests now and then, and only those after the latest snapshot can be
+    // compared.
     let mut saved = None;
     let replay = || {
         let (bytes, ..) = save(&cluster, 1, &["--with-data"]);

@@ -1,5 +1,5 @@
-//! What empty and restored servers do with their usual settings: they never make a second cluster, and with `auto-join` they
-//! heal the first.
+//! What empty and restored servers do with their usual settings: they never make a second cluster,
+//! and with `auto-join` they heal the first.
 
 use core::time::Duration;
 use std::fs;
@@ -224,7 +224,8 @@ fn no_empty_tree_is_served_beside_zookeepers_data() {
     }
 }
 
-/// The cluster has outgrown its peer list, so it keeps its quorum although a majority of the list is gone.
+/// The cluster has outgrown its peer list, so it keeps its quorum although a majority of the list
+/// is gone.
 #[test]
 fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);

@@ -1,5 +1,5 @@
-//! Real processes join and leave as members, by the commands that an operator types. The tests check the
-//! server's answers, and that no acknowledged write is lost.
+//! Real processes join and leave as members, by the commands that an operator types. The tests
+//! check the server's answers, and that no acknowledged write is lost.
 
 use core::time::Duration;
 use std::io::ErrorKind;
@@ -150,7 +150,8 @@ fn a_change_needs_a_majority_of_the_new_voters() {
     (0..2).for_each(|member| cluster.wait_for_peers(member, 1));
     wait_for_leader(&cluster, &[0, 1]);
     says(&cluster, &["remove", "2"], Err(away));
-    // The leader counts a member as present until it has been silent for twice the longest election timeout.
+    // The leader counts a member as present until it has been silent for twice the longest election
+    // timeout.
     sleep(Duration::from_millis(4_500));
     let server = &cluster.member(0).http;
     let auth = ["--server", server, "--auth", "digest:super:otter"];
@@ -166,8 +167,8 @@ fn a_change_needs_a_majority_of_the_new_voters() {
     );
 }
 
-/// A member gets an old copy of its data back, and the leader that knows better is gone. Another member has
-/// heard what was acknowledged.
+/// A member gets an old copy of its data back, and the leader that knows better is gone. Another
+/// member has heard what was acknowledged.
 #[test]
 fn an_old_copy_of_the_data_is_refused() {
     let mut cluster = Cluster::start(3);
@@ -192,8 +193,8 @@ fn an_old_copy_of_the_data_is_refused() {
     assert!(!cluster.ends(member), "the third one tells it");
 }
 
-/// Members are told their new addresses by `--peer`. The configuration follows, for clients and for later
-/// starts.
+/// Members are told their new addresses by `--peer`. The configuration follows, for clients and for
+/// later starts.
 #[test]
 fn all_members_move_to_new_addresses() {
     let mut cluster = Cluster::start(3);
@@ -223,9 +224,9 @@ fn all_members_move_to_new_addresses() {
     }
 }
 
-/// A member that is removed while it is away learns of it when it comes back, however late. The member with
-/// the highest number connects to the others; the others connected to the one with the lowest, and have
-/// forgotten it.
+/// A member that is removed while it is away learns of it when it comes back, however late. The
+/// member with the highest number connects to the others; the others connected to the one with the
+/// lowest, and have forgotten it.
 #[test]
 fn a_member_removed_while_away_hears_of_it_later() {
     for away in [2, 0] {
@@ -280,8 +281,8 @@ fn doctor_tells_a_removed_server_from_a_member_that_is_down() {
     );
 }
 
-/// ZooKeeper's `reconfig` removes, adds and changes members, and `/zookeeper/config` names their addresses
-/// for clients.
+/// ZooKeeper's `reconfig` removes, adds and changes members, and `/zookeeper/config` names their
+/// addresses for clients.
 #[test]
 fn reconfig_takes_zookeepers_texts() {
     let superuser = ["--super-digest", "super:8lfpZz8caX8X0dHQO/4ZwlfgMEE="];

@@ -1,5 +1,5 @@
-//! What an operator sees: the dashboard and the alerts of `deploy/monitoring` in a real Prometheus, ZooKeeper's
-//! `/commands`, and the audit log.
+//! What an operator sees: the dashboard and the alerts of `deploy/monitoring` in a real Prometheus,
+//! ZooKeeper's `/commands`, and the audit log.
 
 use core::time::Duration;
 use std::collections::BTreeSet;
@@ -101,7 +101,8 @@ impl Prometheus {
         wait_until(&what, || self.alerts(), |firing| firing.contains(alert));
     }
 
-    /// A scrape that times out hides a server's series until the next one, so a single query is not enough.
+    /// A scrape that times out hides a server's series until the next one, so a single query is not
+    /// enough.
     #[track_caller]
     fn wait_for_series(&self, query: &str, count: usize) {
         let what = format!("`{query}` has {count} series");
@@ -260,8 +261,8 @@ fn a_server_that_runs_short_alerts() {
     run(&server, &["create", "/audited"]);
     prometheus.wait_for("OtterkeeperLogLost");
 
-    // The idle connections alone are more than 80% of the limit, whatever else the server has open. They leave it room for
-    // scrapes.
+    // The idle connections alone are more than 80% of the limit, whatever else the server has open.
+    // They leave it room for scrapes.
     limit_files(cluster.process(0), 500);
     let open = |_| TcpStream::connect(&server).expect("the port is open");
     let idle: Vec<TcpStream> = (0..410).map(open).collect();

@@ -1,4 +1,5 @@
-//! The promises to clients that need real sockets, processes or clocks. The swarm checks them under many more faults.
+//! The promises to clients that need real sockets, processes or clocks. The swarm checks them under
+//! many more faults.
 
 use otterkeeper_rig::wire::{Jute, Reader, Wire, error_of, is_event};
 use otterkeeper_tests::process::{Cluster, http, wait_for_success};

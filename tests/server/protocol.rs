@@ -1,5 +1,5 @@
-//! The three ports of a real server process: ZooKeeper's bytes, the WebSocket, and the command line. Other
-//! tests check what the operations mean; this one checks what goes over the wire.
+//! The three ports of a real server process: ZooKeeper's bytes, the WebSocket, and the command
+//! line. Other tests check what the operations mean; this one checks what goes over the wire.
 
 use core::time::Duration;
 use std::io::{self, Read, Write};
@@ -138,7 +138,8 @@ fn every_reply(zk: &str) {
     check(&event[32..], "00000003 00000003 00000002 2f61");
     check(&event[..8], "ffffffff");
     check(&wire.reply()[..17], "00000005 * 00000000");
-    // Requests that are sent together are answered in order, whatever their kind, and xids may repeat.
+    // Requests that are sent together are answered in order, whatever their kind, and xids may
+    // repeat.
     wire.send("00000008 80000000 0000000b");
     wire.send("0000000e 80000000 00000005 00000002 2f61"); // ends early
     wire.send("00000014 7fffffff 00000002 00000004 2f6e6f6e 00000000");
@@ -208,8 +209,8 @@ fn refusals(zk: &str) {
         "0000001f fffffffc 00000064 00000000 00000005 776f726c64 00000006 616e796f6e65",
         "fffffffc * ffffff8d",
     );
-    // A packet beyond the limit, a negative length, a packet without a header: the connection is closed
-    // without a reply.
+    // A packet beyond the limit, a negative length, a packet without a header: the connection is
+    // closed without a reply.
     for bytes in ["001e8480 00000001", "80000000", "00000004 00000001"] {
         let mut wire = Wire::attach(zk);
         wire.send(bytes);

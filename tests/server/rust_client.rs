@@ -1,4 +1,5 @@
-//! The Rust client at a real server: access control lists, transactions, linearizable reads and streams.
+//! The Rust client at a real server: access control lists, transactions, linearizable reads and
+//! streams.
 
 use std::pin::pin;
 

@@ -1,5 +1,5 @@
-//! What happens around a server and must not end or stop it: a log that takes no lines, signals, more clients than
-//! there are open files.
+//! What happens around a server and must not end or stop it: a log that takes no lines, signals,
+//! more clients than there are open files.
 
 use core::time::Duration;
 use std::fs::OpenOptions;

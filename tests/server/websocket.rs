@@ -1,6 +1,6 @@
 //! `docs/websocket.md` against a real server: every example on the page runs on a cluster of its
-//! own and must get the answers on the page, and the page must name everything that the JSON protocol knows.
-//! `OTTERKEEPER_REWRITE=1` writes the answers anew.
+//! own and must get the answers on the page, and the page must name everything that the JSON
+//! protocol knows. `OTTERKEEPER_REWRITE=1` writes the answers anew.
 
 use core::fmt::Write as _;
 use core::time::Duration;
@@ -191,7 +191,8 @@ fn page() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../docs/websocket.md")
 }
 
-/// Parses an example: `2> {..}` is sent on connection 2, `< {..}` arrives on the connection without a number.
+/// Parses an example: `2> {..}` is sent on connection 2, `< {..}` arrives on the connection without
+/// a number.
 fn exchanges(text: &str) -> Vec<Exchange> {
     let mut found: Vec<Exchange> = Vec::new();
     for line in text.lines() {
@@ -269,8 +270,8 @@ impl Run {
         socket.send(Message::text(text)).unwrap();
     }
 
-    /// At least this many lines and those right after them, sorted by connection, because the order between
-    /// two connections is open.
+    /// At least this many lines and those right after them, sorted by connection, because the order
+    /// between two connections is open.
     fn hear(&mut self, count: usize) -> Vec<(u32, String)> {
         let until = Instant::now() + WAIT_TIMEOUT;
         let mut heard = Vec::new();
@@ -290,7 +291,8 @@ impl Run {
         }
     }
 
-    /// The next line on a connection in the form of the page; `None` when the connection is quiet or closed.
+    /// The next line on a connection in the form of the page; `None` when the connection is quiet
+    /// or closed.
     fn next(&mut self, conn: u32) -> Option<String> {
         let socket = self.sockets.get_mut(&conn)?;
         match socket.read() {

@@ -1,5 +1,5 @@
-//! How often a cluster of three members asks for memory for one write. Time differs from machine to machine, but this
-//! count does not, and it was a quarter of a server's work.
+//! How often a cluster of three members asks for memory for one write. Time differs from machine to
+//! machine, but this count does not, and it was a quarter of a server's work.
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::ConnId;

@@ -1,6 +1,6 @@
-//! Exports of a run describe the run, and those that can be read back lead to the same digest. `exported.rs`
-//! is the Rust test that the playground writes for one run; `OTTERKEEPER_REWRITE=1` writes
-//! it anew.
+//! Exports of a run describe the run, and those that can be read back lead to the same digest.
+//! `exported.rs` is the Rust test that the playground writes for one run; `OTTERKEEPER_REWRITE=1`
+//! writes it anew.
 
 mod exported;
 
@@ -16,7 +16,8 @@ use otterkeeper_core::scenario::{RunRecord, play};
 use otterkeeper_core::sim::{ClientId, Sim, SimAction, SimSettings, Workload};
 use serde_json::Value;
 
-/// A leader is killed while clients write, a link is cut, a message is repeated, and the cluster heals.
+/// A leader is killed while clients write, a link is cut, a message is repeated, and the cluster
+/// heals.
 fn run() -> Sim {
     let mut config = SimSettings::new(5);
     config.workload = Some(Workload {

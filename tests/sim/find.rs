@@ -1,5 +1,5 @@
-//! The search finds the wanted situation, and every remaining fault is needed: without any one of them the
-//! run ends differently.
+//! The search finds the wanted situation, and every remaining fault is needed: without any one of
+//! them the run ends differently.
 
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::raft::note::Role;
@@ -79,8 +79,8 @@ fn the_longest_outage_is_longer_than_that_of_a_usual_crash() {
     assert!(sim.leader().is_some());
 }
 
-/// From a rule's scenario with additional interventions that do not matter, only those remain that break the
-/// invariant.
+/// From a rule's scenario with additional interventions that do not matter, only those remain that
+/// break the invariant.
 #[test]
 fn damage_that_does_not_matter_is_left_out() {
     let text = include_str!("../../www/rules/2-no-log-check.scenario");

@@ -1,5 +1,6 @@
-//! The fuzzers' bodies under proptest, for some seconds each in every run of the suite. `tests/fuzz` runs the
-//! same bodies under libFuzzer for any time. `OTTERKEEPER_CASES` sets the number of cases.
+//! The fuzzers' bodies under proptest, for some seconds each in every run of the suite.
+//! `tests/fuzz` runs the same bodies under libFuzzer for any time. `OTTERKEEPER_CASES` sets the
+//! number of cases.
 
 use std::env;
 

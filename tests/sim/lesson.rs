@@ -1,5 +1,5 @@
-//! The page's lessons agree with the core: the interventions of each step are made here, and its checks must
-//! fail before them and hold after them.
+//! The page's lessons agree with the core: the interventions of each step are made here, and its
+//! checks must fail before them and hold after them.
 
 use std::fs;
 use std::path::Path;

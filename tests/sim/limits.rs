@@ -1,5 +1,5 @@
-//! Limits on what clients can pile up at a node: a connection that passes one is closed. What peers and disks
-//! can pile up is tested beside Raft.
+//! Limits on what clients can pile up at a node: a connection that passes one is closed. What peers
+//! and disks can pile up is tested beside Raft.
 
 use otterkeeper_core::base::id::ConnId;
 use otterkeeper_core::config::NodeConfig;

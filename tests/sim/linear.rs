@@ -1,8 +1,8 @@
-//! The linearizability checker against stateright's, on small random histories: most come from a run of a
-//! real sequential object, and half of these were changed afterwards in one place. The object is a small
-//! tree, whose parents, children and ends this file specifies in full. The end of an expirable znode is an
-//! operation of its own there, which never returns. Runs of the swarm that are judged on their way are also
-//! compared with the same runs judged at their end.
+//! The linearizability checker against stateright's, on small random histories: most come from a
+//! run of a real sequential object, and half of these were changed afterwards in one place. The
+//! object is a small tree, whose parents, children and ends this file specifies in full. The end of
+//! an expirable znode is an operation of its own there, which never returns. Runs of the swarm that
+//! are judged on their way are also compared with the same runs judged at their end.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,8 @@ use stateright::semantics::{ConsistencyTester, LinearizabilityTester, Sequential
 const HISTORIES: u64 = 6_000;
 const THREADS: u64 = 3;
 
-/// The parent of each key: two keys lie below the root, one below the first of them, and one below that one.
+/// The parent of each key: two keys lie below the root, one below the first of them, and one below
+/// that one.
 const PARENTS: [Option<usize>; 4] = [None, None, Some(0), Some(2)];
 
 /// The specification in stateright's terms, written for this test alone.
@@ -159,7 +160,8 @@ impl Keeper {
                 found(self, parent, None)?;
                 let before = self.counters.get(&parent).copied();
                 let number = match number {
-                    // A create without an answer got some number, and there is always a free one in between.
+                    // A create without an answer got some number, and there is always a free one in
+                    // between.
                     None => return Ok(None),
                     Some(number) if before.is_some_and(|before| number <= before) => {
                         // No answer fits, so the step is invalid.
@@ -184,7 +186,8 @@ struct Done<Op, Ret> {
     reported: Ret,
 }
 
-/// Threads call, the object acts at some moment in between, and threads return; some calls never return.
+/// Threads call, the object acts at some moment in between, and threads return; some calls never
+/// return.
 fn run<Op: Clone, Ret: Clone>(
     rng: &mut Rng,
     count: usize,
@@ -305,8 +308,9 @@ fn explains(history: &History, order: &[usize]) {
     }
 }
 
-/// Compares both verdicts on each history. Where znodes end by themselves our checker may find an order that
-/// stateright's does not, because it is less strict about the time of an end: this often at most.
+/// Compares both verdicts on each history. Where znodes end by themselves our checker may find an
+/// order that stateright's does not, because it is less strict about the time of an end: this often
+/// at most.
 fn compare(
     name: &str,
     (count, lenient): (u64, u64),
@@ -612,7 +616,8 @@ fn swap_moments<Op, Ret>(rng: &mut Rng, operations: &mut [Done<Op, Ret>]) {
     core::mem::swap(&mut first.returned, &mut second.returned);
 }
 
-/// Runs of the swarm, with and without bugs that show in the order, that go on after the first violation.
+/// Runs of the swarm, with and without bugs that show in the order, that go on after the first
+/// violation.
 #[test]
 fn a_run_judged_on_its_way_is_judged_as_at_its_end() {
     let mut rng = Rng::new(3);

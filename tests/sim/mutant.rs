@@ -1,6 +1,6 @@
-//! A checker is trusted once it has caught a bug. Each known bug is planted in every member of simulated
-//! clusters, and a named invariant, the clients' oracle or the demand for recovery must notice it:
-//! in a story, or else in random runs (`by_seed`).
+//! A checker is trusted once it has caught a bug. Each known bug is planted in every member of
+//! simulated clusters, and a named invariant, the clients' oracle or the demand for recovery must
+//! notice it: in a story, or else in random runs (`by_seed`).
 
 mod by_seed;
 

@@ -1,6 +1,6 @@
-//! The recipes on the simulated cluster, with clients that pause, die and lose their connections, and members
-//! that crash and are cut off. The test plays the program that uses a recipe: it knows the recipe's events,
-//! acts on them after a while, and sees none while its process is paused.
+//! The recipes on the simulated cluster, with clients that pause, die and lose their connections,
+//! and members that crash and are cut off. The test plays the program that uses a recipe: it knows
+//! the recipe's events, acts on them after a while, and sees none while its process is paused.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -144,8 +144,8 @@ impl World {
     }
 }
 
-/// Members that crash, pause and are cut off: seldom enough that sessions can expire, because a new leader
-/// gives each session its full timeout.
+/// Members that crash, pause and are cut off: seldom enough that sessions can expire, because a new
+/// leader gives each session its full timeout.
 fn rough() -> Faults {
     Faults {
         every: Span::from_ms(9_000),

@@ -1,5 +1,6 @@
-//! Determinism: the same seed gives the same run, a clone continues like its original, and a recorded trace
-//! gives the same digests again, for all nodes and for a single one, also through its file format.
+//! Determinism: the same seed gives the same run, a clone continues like its original, and a
+//! recorded trace gives the same digests again, for all nodes and for a single one, also through
+//! its file format.
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;

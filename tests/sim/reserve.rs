@@ -10,7 +10,8 @@ use otterkeeper_core::sim::{ClientId, Sim, SimAction, SimSettings};
 
 const WRITES: u64 = 1_000;
 
-/// Whether the leader has sent entries to one follower and not to another, although that has room for them.
+/// Whether the leader has sent entries to one follower and not to another, although that has room
+/// for them.
 fn has_reserve(sim: &Sim) -> bool {
     let leader = sim.leader().and_then(|leader| sim.node(leader));
     let mut peers = leader.map_or_else(Vec::new, |leader| leader.peers());
@@ -19,7 +20,8 @@ fn has_reserve(sim: &Sim) -> bool {
     peers.windows(2).any(|pair| pair[0].next != pair[1].next)
 }
 
-/// The mean time in us of a single client's writes at each of three members, if a sync takes between these times.
+/// The mean time in us of a single client's writes at each of three members, if a sync takes
+/// between these times.
 fn write_us(reserve_wait: Span, (min, max): (u64, u64)) -> u64 {
     let mut config = SimSettings::new(3);
     (config.node.reserve_wait, config.node.spares_messages) = (reserve_wait, true);

@@ -1,7 +1,8 @@
-//! Stories: each file in `scripts/` is a list of commands, with everything that happened written under
-//! `----`. A change of behaviour shows as a change of a story. `OTTERKEEPER_REWRITE=1` writes the files anew;
-//! the conditions after `expect` must hold then too. `OTTERKEEPER_SCRIPT=late-append
-//! OTTERKEEPER_BUG=TruncateMatchingTail` shows a story with a planted bug.
+//! Stories: each file in `scripts/` is a list of commands, with everything that happened written
+//! under `----`. A change of behaviour shows as a change of a story. `OTTERKEEPER_REWRITE=1` writes
+//! the files anew; the conditions after `expect` must hold then too.
+//! `OTTERKEEPER_SCRIPT=late-append OTTERKEEPER_BUG=TruncateMatchingTail` shows a story with a
+//! planted bug.
 
 mod rule;
 mod show;

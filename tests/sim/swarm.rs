@@ -1,5 +1,6 @@
-//! Many seeds: each draws a cluster, its faults and its load, and the cluster must keep every invariant and
-//! recover once all faults are healed. `OTTERKEEPER_SEED=7` runs one seed and prints more.
+//! Many seeds: each draws a cluster, its faults and its load, and the cluster must keep every
+//! invariant and recover once all faults are healed. `OTTERKEEPER_SEED=7` runs one seed and prints
+//! more.
 
 use core::panic::AssertUnwindSafe;
 use core::time::Duration;

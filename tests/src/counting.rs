@@ -1,5 +1,6 @@
-//! The allocator of the test binary. It counts allocations, and the bytes that the current thread holds, so that tests
-//! can tell what a structure or a request costs and what a decoder allocates for its input.
+//! The allocator of the test binary. It counts allocations, and the bytes that the current thread
+//! holds, so that tests can tell what a structure or a request costs and what a decoder allocates
+//! for its input.
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::Cell;

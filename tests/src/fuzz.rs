@@ -1,5 +1,6 @@
-//! Bodies of the fuzzers: each takes any bytes and panics if the code under test breaks a promise. There is
-//! one body for each target; proptest feeds it in the test command, and libFuzzer by hand (`tests/fuzz`).
+//! Bodies of the fuzzers: each takes any bytes and panics if the code under test breaks a promise.
+//! There is one body for each target; proptest feeds it in the test command, and libFuzzer by hand
+//! (`tests/fuzz`).
 
 pub mod decode;
 pub mod jute;

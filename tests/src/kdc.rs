@@ -63,13 +63,15 @@ default = STDERR
         }
     }
 
-    /// The `krb5.conf`, for `KRB5_CONFIG` and `-Djava.security.krb5.conf`. It allows no DNS lookups.
+    /// The `krb5.conf`, for `KRB5_CONFIG` and `-Djava.security.krb5.conf`. It allows no DNS
+    /// lookups.
     #[must_use]
     pub fn config(&self) -> PathBuf {
         self.files.path("krb5.conf")
     }
 
-    /// The keytab of a principal such as `ann` or `zookeeper/localhost`, which the first call creates.
+    /// The keytab of a principal such as `ann` or `zookeeper/localhost`, which the first call
+    /// creates.
     #[must_use]
     pub fn keytab(&self, principal: &str) -> PathBuf {
         let realm = format!("@{REALM}");

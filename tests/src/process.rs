@@ -1,5 +1,5 @@
-//! The harness for tests with real processes. Tests that use it can run in parallel, as threads or as processes: each gets
-//! its own ports and temporary folders, and its processes end with it.
+//! The harness for tests with real processes. Tests that use it can run in parallel, as threads or
+//! as processes: each gets its own ports and temporary folders, and its processes end with it.
 
 mod cluster;
 mod probe;
@@ -56,8 +56,8 @@ pub fn skip_unless_linux(needs: &str) -> bool {
     is_skipped
 }
 
-/// Reports that the whole test cannot run on this machine, so that `cargo xtask test` counts it as skipped. The test then
-/// returns.
+/// Reports that the whole test cannot run on this machine, so that `cargo xtask test` counts it as
+/// skipped. The test then returns.
 pub fn skip(reason: &str) {
     println!("skipped: {reason}");
 }

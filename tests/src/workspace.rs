@@ -1,4 +1,5 @@
-//! The packages of the workspace as its manifests describe them, so that no test keeps a list of its own.
+//! The packages of the workspace as its manifests describe them, so that no test keeps a list of
+//! its own.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -29,7 +30,8 @@ pub struct Package {
     pub folder: String,
     /// The names of its features.
     pub features: Vec<String>,
-    /// The packages that it needs with any feature and on any target, apart from those for its tests.
+    /// The packages that it needs with any feature and on any target, apart from those for its
+    /// tests.
     pub dependencies: Vec<String>,
 }
 

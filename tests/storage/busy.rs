@@ -1,6 +1,7 @@
-//! A server whose disk stands still accepts a limited number of bytes of writes. Later writes of ZooKeeper's
-//! clients wait in their connections, and those in JSON are told that the server is busy. All succeed once the
-//! disk moves again. The server is real except for its disk, which reports nothing while it is held.
+//! A server whose disk stands still accepts a limited number of bytes of writes. Later writes of
+//! ZooKeeper's clients wait in their connections, and those in JSON are told that the server is
+//! busy. All succeed once the disk moves again. The server is real except for its disk, which
+//! reports nothing while it is held.
 
 use core::cell::OnceCell;
 use core::convert::Infallible;
@@ -58,7 +59,8 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
     for write in 0..WRITES {
         many.send_create(&format!("/many-{write}"), DATA);
     }
-    // Requests of one connection are answered in order, and the first of them waits: the others are sent now.
+    // Requests of one connection are answered in order, and the first of them waits: the others are
+    // sent now.
     wait_until(
         "writes wait",
         || server.held(),

@@ -1,7 +1,7 @@
-//! Crash tests of the log and the snapshots. A random history is written to a disk that loses what was not
-//! synced, and the power fails at every single operation. The recovered state must be the history up to some
-//! point at or after the last reported write. Damage must be refused, or do no harm. The model is a list of
-//! states.
+//! Crash tests of the log and the snapshots. A random history is written to a disk that loses what
+//! was not synced, and the power fails at every single operation. The recovered state must be the
+//! history up to some point at or after the last reported write. Damage must be refused, or do no
+//! harm. The model is a list of states.
 
 mod disk;
 mod mark;
@@ -308,8 +308,8 @@ impl Member {
     }
 }
 
-/// Three lives. The first two end at an operation drawn from the seed, or at `stop`. Some end by a failed sync, and
-/// after some the machine runs on and starts the program again.
+/// Three lives. The first two end at an operation drawn from the seed, or at `stop`. Some end by a
+/// failed sync, and after some the machine runs on and starts the program again.
 fn three_runs(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, String> {
     let mut member = Member::new(seed);
     let run = Run {
@@ -487,7 +487,8 @@ fn a_full_disk_loses_nothing() {
     assert!(20 < filled, "the disk was never full: {filled}");
 }
 
-/// The log needs another segment, or another copy of a sector, while the disk is full. Nothing is lost yet, so it waits.
+/// The log needs another segment, or another copy of a sector, while the disk is full. Nothing is
+/// lost yet, so it waits.
 #[test]
 fn the_log_waits_for_room() {
     let open = |pauses, copies| {
@@ -503,7 +504,8 @@ fn the_log_waits_for_room() {
     let fill = |mut wal: Wal<Disk>| {
         let mut rng = Rng::new(1);
         (1..200).try_for_each(|index| {
-            // The attempt in the background fails, and the log tries again when it needs the segment.
+            // The attempt in the background fails, and the log tries again when it needs the
+            // segment.
             wal.prepare(|work| work());
             wal.append([synced(vec![entry(&mut rng, Term(1), Index(index))])])
         })
@@ -541,8 +543,8 @@ fn a_shortened_segment_is_refused() {
     }
 }
 
-/// After a failed sync the next one can succeed and still prove nothing (cockroach#37102). So no write is
-/// tried again, none is reported, and the driver is told to stop.
+/// After a failed sync the next one can succeed and still prove nothing (cockroach#37102). So no
+/// write is tried again, none is reported, and the driver is told to stop.
 #[test]
 fn a_failed_sync_is_terminal() {
     use otterkeeper_server::storage::files::Files;
@@ -586,7 +588,8 @@ fn a_failed_sync_is_terminal() {
     );
 }
 
-/// Entries that were truncated or replaced by a received snapshot do not come back (etcd-io/etcd#22442).
+/// Entries that were truncated or replaced by a received snapshot do not come back
+/// (etcd-io/etcd#22442).
 #[test]
 fn replay_redoes_truncations() {
     let (files, mut rng) = (Disk::default(), Rng::new(1));
@@ -726,8 +729,8 @@ fn client_data_cannot_pass_for_a_group() {
     assert!(found.torn && found.log.is_empty());
 }
 
-/// Two unsynced groups are both damaged. The next write fills exactly the place of the first group; the
-/// second one must not be taken for the torn tail of another crash.
+/// Two unsynced groups are both damaged. The next write fills exactly the place of the first group;
+/// the second one must not be taken for the torn tail of another crash.
 #[test]
 fn a_torn_tail_is_told_once() {
     use otterkeeper_server::storage::files::{File, Files};
@@ -769,8 +772,8 @@ fn a_torn_tail_is_told_once() {
     assert!(!found.torn, "nothing was torn this time");
 }
 
-/// The zeroes over a torn tail do not reach the disk, because their sync fails. The server that starts next reads
-/// them, and what they should have removed must not come back after its writes.
+/// The zeroes over a torn tail do not reach the disk, because their sync fails. The server that
+/// starts next reads them, and what they should have removed must not come back after its writes.
 #[test]
 fn a_torn_tail_stays_away_after_a_failed_recovery() {
     use otterkeeper_server::storage::files::{File, Files};

@@ -23,7 +23,8 @@ fn segment(log: &Path, generation: u64) -> PathBuf {
     log.join(format!("{generation:016x}.wal"))
 }
 
-/// Starts the member twice, as a service manager would. It must name the cause and the remedy both times.
+/// Starts the member twice, as a service manager would. It must name the cause and the remedy both
+/// times.
 #[track_caller]
 pub(crate) fn assert_refused(cluster: &mut Cluster, cause: &str) {
     for _ in 0..2 {

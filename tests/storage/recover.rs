@@ -32,7 +32,8 @@ fn one_directory_makes_a_new_cluster() {
     ]);
     let third = address(&cluster, 2);
     does(&["sync", "--server", &third]);
-    // The write may have been committed without the disk of this member, which has it after an orderly stop.
+    // The write may have been committed without the disk of this member, which has it after an
+    // orderly stop.
     cluster.stop(0);
     cluster.kill(1);
     cluster.wipe(1, true);
@@ -117,7 +118,8 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
     }
 }
 
-/// A client of the lost cluster learns that its session has expired, and its ephemeral znode stays for now.
+/// A client of the lost cluster learns that its session has expired, and its ephemeral znode stays
+/// for now.
 #[tokio::test]
 async fn a_backup_makes_a_new_cluster() {
     let mut cluster = Cluster::start(3);

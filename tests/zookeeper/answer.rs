@@ -1,5 +1,6 @@
-//! Parses a server's frame far enough to tell zxids, session ids and times from the rest. Every byte of the
-//! frame ends up in some part; bytes that the parser does not understand are a part as they stand.
+//! Parses a server's frame far enough to tell zxids, session ids and times from the rest. Every
+//! byte of the frame ends up in some part; bytes that the parser does not understand are a part as
+//! they stand.
 
 use core::fmt;
 
@@ -36,7 +37,8 @@ pub(crate) mod op {
     pub(crate) const ADD_WATCH: i32 = 106;
     pub(crate) const WHO_AM_I: i32 = 107;
     pub(crate) const CLOSE: i32 = -11;
-    /// The operation that stands for the reply to a connect request. No client's operation has this number.
+    /// The operation that stands for the reply to a connect request. No client's operation has this
+    /// number.
     pub(crate) const HELLO: i32 = i32::MIN;
 
     /// Whether a successful operation is a change with a zxid of its own.

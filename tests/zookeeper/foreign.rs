@@ -1,5 +1,5 @@
-//! The Rust crate `zookeeper-client`, an independent client with tests after ZooKeeper's own, on three real
-//! servers, with TLS and a login. It covers operations that kazoo does not use.
+//! The Rust crate `zookeeper-client`, an independent client with tests after ZooKeeper's own, on
+//! three real servers, with TLS and a login. It covers operations that kazoo does not use.
 
 use core::time::Duration;
 use std::fs;

@@ -1,4 +1,5 @@
-//! Ensembles that run from `zoo.cfg` keep ZooKeeper's server ids and client addresses, and grow as ZooKeeper's do.
+//! Ensembles that run from `zoo.cfg` keep ZooKeeper's server ids and client addresses, and grow as
+//! ZooKeeper's do.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -193,7 +194,8 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
     ids.sort_unstable();
     assert_eq!(ids, [0, 256, large], "{table}");
 
-    // Without the third, server 0 can only win with the vote of server 256, which must still know it after a crash.
+    // Without the third, server 0 can only win with the vote of server 256, which must still know
+    // it after a crash.
     ensemble.at(0, &["cluster", "transfer", "256"]);
     ensemble.kill(large);
     ensemble.at(256, &["cluster", "transfer", "0"]);

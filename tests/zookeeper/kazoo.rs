@@ -1,8 +1,8 @@
 //! Three real servers and kazoo, an unmodified ZooKeeper client, with TLS and a login.
 //! `recipes.py` runs its recipes and asks for
-//! the death of a leader in the middle of them; `daily.py` does what deployments do with kazoo every day; `beside.py`
-//! shares locks and barriers with the Rust client.
-//! `cargo xtask test` builds the server, installs kazoo, and passes both paths.
+//! the death of a leader in the middle of them; `daily.py` does what deployments do with kazoo
+//! every day; `beside.py` shares locks and barriers with the Rust client. `cargo xtask test` builds
+//! the server, installs kazoo, and passes both paths.
 
 mod cluster;
 
@@ -158,7 +158,8 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
     let client = client.await.expect("it serves");
     let mut kazoo = Kazoo::start(&cluster);
 
-    // The Rust client comes first. kazoo's `Lock` does not wait for readers, not even for kazoo's own.
+    // The Rust client comes first. kazoo's `Lock` does not wait for readers, not even for kazoo's
+    // own.
     let (plain, reader) = (Kind::Exclusive, Kind::Read);
     for (kind, recipe, shared) in [
         (plain, "Lock", false),

@@ -1,4 +1,5 @@
-//! The member port of an ensemble whose client ports listen elsewhere. Loopback aliases stand for machines.
+//! The member port of an ensemble whose client ports listen elsewhere. Loopback aliases stand for
+//! machines.
 
 use std::io::{Read, Write};
 

@@ -1,5 +1,5 @@
-//! The way from ZooKeeper and back: its files and its settings are taken over, running servers are copied, and they open
-//! what is exported.
+//! The way from ZooKeeper and back: its files and its settings are taken over, running servers are
+//! copied, and they open what is exported.
 
 mod incomplete;
 mod mirror;
@@ -150,7 +150,8 @@ fn expected(folder: &Path) -> Znodes {
     znodes.filter(|(path, _)| !is_own(path)).collect()
 }
 
-/// The kept files are small: a server of each version wrote them, was started again, and was killed.
+/// The kept files are small: a server of each version wrote them, was started again, and was
+/// killed.
 #[test]
 fn files_of_each_version_are_read() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files");
@@ -186,7 +187,8 @@ fn files_of_each_version_are_read() {
     }
 }
 
-/// Three servers start with nothing but the files of a ZooKeeper with TLS on all ports, and their `myid`.
+/// Three servers start with nothing but the files of a ZooKeeper with TLS on all ports, and their
+/// `myid`.
 #[test]
 fn files_of_settings_are_taken_over() {
     let credentials = Credentials::make("zoo-cfg");

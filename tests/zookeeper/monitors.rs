@@ -6,7 +6,8 @@ use std::net::TcpStream;
 use otterkeeper_tests::process::{Cluster, hello, http, wait_for_success, wait_until, word};
 use serde_json::{Value, json};
 
-/// What Zabbix' template "Zookeeper by HTTP" reads from `monitor` on every server, and on the leader.
+/// What Zabbix' template "Zookeeper by HTTP" reads from `monitor` on every server, and on the
+/// leader.
 const ZABBIX: [&str; 2] = [
     "server_state uptime version approximate_data_size max_file_descriptor_count open_file_descriptor_count \
      outstanding_requests commit_count diff_count snap_count looking_count num_alive_connections global_sessions \
@@ -17,12 +18,14 @@ const ZABBIX: [&str; 2] = [
 ];
 /// What it reads for each of `connections`.
 const ZABBIX_CLIENT: &str = "remote_socket_address max_latency min_latency avg_latency packets_sent packets_received outstanding_requests";
-/// What Solr's status page shows of `mntr` and `conf`. Telegraf and Datadog pass on every line of `mntr`.
+/// What Solr's status page shows of `mntr` and `conf`. Telegraf and Datadog pass on every line of
+/// `mntr`.
 const SOLR: &str = "zk_server_state zk_version zk_approximate_data_size zk_znode_count zk_num_alive_connections \
     zk_avg_latency zk_max_file_descriptor_count zk_watch_count zk_packets_sent zk_packets_received clientPort \
     secureClientPort dataDir dataLogDir tickTime maxClientCnxns minSessionTimeout maxSessionTimeout serverId electionPort \
     quorumPort peerType electionAlg initLimit syncLimit server.1";
-/// The read-only commands of ZooKeeper 3.9.5, each with its top-level keys that have a counterpart here.
+/// The read-only commands of ZooKeeper 3.9.5, each with its top-level keys that have a counterpart
+/// here.
 const COMMANDS: &[(&str, &str)] = &[
     (
         "configuration",

@@ -1,5 +1,6 @@
-//! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a pipeline,
-//! odd numbers, what must survive a restart. The traps are numbered in docs/design-rules.md#protocol-traps.
+//! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a
+//! pipeline, odd numbers, what must survive a restart. The traps are numbered in
+//! docs/design-rules.md#protocol-traps.
 
 mod budget;
 mod overload;

@@ -1,4 +1,5 @@
-//! The `zkServer.sh` of the packages. The expected lines and exit codes are those of ZooKeeper 3.9.5's script.
+//! The `zkServer.sh` of the packages. The expected lines and exit codes are those of ZooKeeper
+//! 3.9.5's script.
 
 use std::fs;
 use std::net::TcpListener;

@@ -1,5 +1,5 @@
-//! Gives the page its texts, and the name of its core. Links contain that name, so that a page can say that
-//! another core made a link.
+//! Gives the page its texts, and the name of its core. Links contain that name, so that a page can
+//! say that another core made a link.
 
 mod core_hash;
 mod texts;

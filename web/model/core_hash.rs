@@ -1,5 +1,5 @@
-//! The name of a core: a hash of its sources and of the lock file, equal on every target. Pages are published
-//! under it.
+//! The name of a core: a hash of its sources and of the lock file, equal on every target. Pages are
+//! published under it.
 
 use std::fs;
 use std::path::{Path, PathBuf};

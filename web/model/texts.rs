@@ -1,5 +1,6 @@
-//! Packs the texts of `www/i18n` for the page: the keys once, and the texts of each language in their order. So
-//! the page needs no reader of Fluent's format, which with its tables would take 30 kB of it.
+//! Packs the texts of `www/i18n` for the page: the keys once, and the texts of each language in
+//! their order. So the page needs no reader of Fluent's format, which with its tables would take 30
+//! kB of it.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +12,8 @@ use fluent_syntax::parser;
 /// Stands between the name of a number, the text for 1 and the text for other numbers.
 const PART: char = '|';
 
-/// Gives the keys, a line each, and for each language the texts in the same order. In a text `{name}` stands for
-/// an argument. What the page cannot show is an error with the name of its key.
+/// Gives the keys, a line each, and for each language the texts in the same order. In a text
+/// `{name}` stands for an argument. What the page cannot show is an error with the name of its key.
 pub(crate) fn pack(languages: [&str; 2]) -> Result<(String, [String; 2]), String> {
     let [first, second] = languages.map(texts);
     let (first, second) = (first?, second?);

@@ -120,7 +120,8 @@ impl Component for App {
                 let ui = &mut self.handle.write().ui;
                 let narrow = width() <= NARROW;
                 let changed = core::mem::replace(&mut ui.narrow, narrow) != narrow;
-                // A wide screen shows the contents of some tabs all the time and has no tab for them.
+                // A wide screen shows the contents of some tabs all the time and has no tab for
+                // them.
                 if changed && !narrow && ui.tab.is_narrow() {
                     ui.tab = Tab::Inspect;
                 }

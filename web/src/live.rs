@@ -1,5 +1,5 @@
-//! Talks to the server that gives this page: follows its cluster, and carries out what the visitor asks of it. The page of
-//! a static site has none.
+//! Talks to the server that gives this page: follows its cluster, and carries out what the visitor
+//! asks of it. The page of a static site has none.
 
 mod clients;
 pub(crate) mod dev;
@@ -73,7 +73,8 @@ fn token(handle: &ModelHandle) -> String {
     token.unwrap_or_default()
 }
 
-/// Sends a request to the HTTP API. All of them come through here, so that none lacks the admin token.
+/// Sends a request to the HTTP API. All of them come through here, so that none lacks the admin
+/// token.
 fn fetch(
     handle: &ModelHandle,
     (method, path, body): (&str, &str, &str),

@@ -1,5 +1,5 @@
-//! What components hold: the one model of the page, and the way to act on it. Handles are compared by their
-//! pointers, so a component is drawn again only when its `version` changes.
+//! What components hold: the one model of the page, and the way to act on it. Handles are compared
+//! by their pointers, so a component is drawn again only when its `version` changes.
 
 use core::cell::{Cell, Ref, RefCell, RefMut};
 use std::rc::Rc;
@@ -41,8 +41,8 @@ impl ModelHandle {
         self.shown.set(version);
     }
 
-    /// Whether the page is up to date. While the run plays, it is always a little late and counts as up to
-    /// date.
+    /// Whether the page is up to date. While the run plays, it is always a little late and counts
+    /// as up to date.
     pub(crate) fn is_shown(&self) -> bool {
         let model = self.read();
         let idle = !model.is_at_work() && model.is_judged();
@@ -60,8 +60,8 @@ impl ModelHandle {
         }
     }
 
-    /// Carries out an action, and has the page drawn. The answers of clients are judged before, so that one
-    /// drawing shows all that has changed.
+    /// Carries out an action, and has the page drawn. The answers of clients are judged before, so
+    /// that one drawing shows all that has changed.
     pub(crate) fn act(&self, action: impl Into<Action>) {
         self.write().update(action);
         self.write().judge_when_due(0.0);
@@ -93,8 +93,8 @@ impl PartialEq for ModelHandle {
     }
 }
 
-/// A part of the page that is drawn as a whole. While the run plays, the parts take turns: a frame draws at
-/// most one of them.
+/// A part of the page that is drawn as a whole. While the run plays, the parts take turns: a frame
+/// draws at most one of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Part {
     Stage,
@@ -139,8 +139,8 @@ pub(crate) struct Turns {
 }
 
 impl Turns {
-    /// The part that has waited longest, if one is due and has something new to show. The parts in `rare` are
-    /// due less often.
+    /// The part that has waited longest, if one is due and has something new to show. The parts in
+    /// `rare` are due less often.
     pub(crate) fn next(&mut self, version: u64, now: f64, rare: &[Part]) -> Option<Part> {
         let pause = |part: &Part| part.pause(rare.contains(part));
         let waits = |part: &Part| now - self.last[*part as usize].1 - pause(part);

@@ -1,4 +1,5 @@
-//! The components. They draw the model, send it actions, and keep no state of their own, except what is being typed.
+//! The components. They draw the model, send it actions, and keep no state of their own, except
+//! what is being typed.
 
 pub(crate) mod controls;
 pub(crate) mod front;

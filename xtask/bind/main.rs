@@ -1,5 +1,6 @@
-//! `page-bind MODULE FOLDER keep-names|strip-names`: writes the page's module and its JavaScript bindings into a folder.
-//! It is a separate package so that `xtask` starts without compiling wasm-bindgen.
+//! `page-bind MODULE FOLDER keep-names|strip-names`: writes the page's module and its JavaScript
+//! bindings into a folder. It is a separate package so that `xtask` starts without compiling
+//! wasm-bindgen.
 
 use std::env;
 

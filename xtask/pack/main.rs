@@ -1,5 +1,5 @@
-//! `page-pack FILE...`: writes `FILE.gz` and `FILE.br`, as small as they can be. It is a separate package so that only
-//! the optimised page waits for the compressors to compile.
+//! `page-pack FILE...`: writes `FILE.gz` and `FILE.br`, as small as they can be. It is a separate
+//! package so that only the optimised page waits for the compressors to compile.
 
 use core::num::NonZeroU64;
 use std::io::Write;

@@ -18,8 +18,8 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Makes `to` hold exactly the files of `from`, and removes `from`. Each file is renamed into place, so a running server
-/// never reads half of one.
+/// Makes `to` hold exactly the files of `from`, and removes `from`. Each file is renamed into
+/// place, so a running server never reads half of one.
 pub(crate) fn replace(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for path in files(to)? {
@@ -35,7 +35,8 @@ pub(crate) fn replace(from: &Path, to: &Path) -> Result<()> {
     Ok(fs::remove_dir_all(from)?)
 }
 
-/// A hash of the names, sizes and modification times of files. It changes when one is edited, added or removed.
+/// A hash of the names, sizes and modification times of files. It changes when one is edited, added
+/// or removed.
 pub(crate) fn fingerprint(files: &[PathBuf]) -> String {
     let mut hasher = DefaultHasher::new();
     for path in files {

@@ -1,5 +1,5 @@
-//! Installs what a fresh machine lacks: Debian packages, tools from npm, a Python environment. Everything
-//! that needs no root lands below `target/`.
+//! Installs what a fresh machine lacks: Debian packages, tools from npm, a Python environment.
+//! Everything that needs no root lands below `target/`.
 
 pub(crate) mod browser;
 pub(crate) mod conda;
@@ -21,8 +21,8 @@ use crate::step::Step;
 const BINARYEN: &str = "132.0.0";
 /// The version of npm's `esbuild`.
 const ESBUILD: &str = "0.28.2";
-/// The version of npm's `playwright-core`, which drives a browser that is already installed: the last one
-/// that runs on Debian 12's Node (18).
+/// The version of npm's `playwright-core`, which drives a browser that is already installed: the
+/// last one that runs on Debian 12's Node (18).
 const PLAYWRIGHT: &str = "1.61.0";
 /// The version of npm's `puppeteer-core`, which drives Firefox.
 const PUPPETEER: &str = "24.23.0";
@@ -40,7 +40,8 @@ const BUN: &str = "1.5.0";
 /// The oldest Node that the npm package supports, and one that has its own WebSocket.
 const NODES: [u32; 2] = [20, 24];
 const RUFF: &str = "ruff==0.14.0";
-/// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none as new.
+/// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none
+/// as new.
 const NEXTEST: &str = "0.9.143";
 /// Only this version is used, because others generate other mutants.
 const CARGO_MUTANTS: &str = "27.1.0";
@@ -75,7 +76,8 @@ pub(crate) fn debian(packages: &[&str]) -> Result<()> {
         bail!("Debian packages are missing. Install them with:\n  sudo apt-get install {list}");
     }
     let _turn = apt_turn();
-    // SAFETY of the machine: apt removes nothing, it only adds the named packages and their dependencies.
+    // SAFETY of the machine: apt removes nothing, it only adds the named packages and their
+    // dependencies.
     let quiet = |step: Step| step.env("DEBIAN_FRONTEND", "noninteractive");
     quiet(Step::new("apt-get update", "apt-get").args(&["update"])).run()?;
     let arguments = ["install", "-y", "--no-install-recommends", "--no-remove"];
@@ -100,8 +102,8 @@ pub(crate) fn can_apt() -> bool {
     has("apt-get") && nix::unistd::geteuid().is_root()
 }
 
-/// Installs Node and npm. Debian's come with some six hundred packages and minutes of unpacking, so only
-/// steps that need them ask for them.
+/// Installs Node and npm. Debian's come with some six hundred packages and minutes of unpacking, so
+/// only steps that need them ask for them.
 pub(crate) fn node() -> Result<()> {
     require(&[system::NODE])
 }
@@ -243,7 +245,8 @@ pub(crate) fn ruff() -> Result<PathBuf> {
     python("ruff", &[RUFF], "import ruff")
 }
 
-/// The test runner: the machine's own if it is recent enough, or else one that is compiled below `target/`.
+/// The test runner: the machine's own if it is recent enough, or else one that is compiled below
+/// `target/`.
 pub(crate) fn nextest() -> Result<PathBuf> {
     let patch = |version: &str| version.strip_prefix("0.9.")?.parse::<u32>().ok();
     let is_recent = |program: &PathBuf| {
@@ -285,8 +288,8 @@ fn cargo_install(name: &str, version: &str, folder: &Path) -> Step {
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
 }
 
-/// Chromium and a font with Korean, installed where they are missing. `OTTERKEEPER_CHROMIUM` names another
-/// program.
+/// Chromium and a font with Korean, installed where they are missing. `OTTERKEEPER_CHROMIUM` names
+/// another program.
 pub(crate) fn chromium() -> Result<PathBuf> {
     require(&[system::CHROMIUM, system::KOREAN_FONT])?;
     browser::find().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
@@ -306,8 +309,8 @@ pub(crate) fn light_chromium() -> Result<PathBuf> {
     Ok(find(SHELL).unwrap_or(chromium))
 }
 
-/// The folder of npm's package `name`. Each package has a prefix of its own, because npm removes from a
-/// prefix what it was not asked for.
+/// The folder of npm's package `name`. Each package has a prefix of its own, because npm removes
+/// from a prefix what it was not asked for.
 fn npm(name: &str, version: &str) -> Result<PathBuf> {
     let prefix = crate::target("tools").join(name);
     let folder = prefix.join("node_modules").join(name);
@@ -357,7 +360,8 @@ pub(crate) fn python_with_pip() -> Result<PathBuf> {
     python("pip", &[], "import pip")
 }
 
-/// A Python environment below `target/` with these packages. The script `probe` succeeds if they are installed.
+/// A Python environment below `target/` with these packages. The script `probe` succeeds if they
+/// are installed.
 fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
     let folder = crate::target("tools").join(name);
     let python = folder.join("bin/python");
@@ -408,7 +412,8 @@ pub(crate) fn faketime() -> Result<PathBuf> {
     debian_file("libfaketime", &library)
 }
 
-/// A file of a Debian package that is unpacked below `target/`, because installing it would start its service.
+/// A file of a Debian package that is unpacked below `target/`, because installing it would start
+/// its service.
 pub(crate) fn debian_file(package: &str, file: &str) -> Result<PathBuf> {
     let folder = crate::target("tools").join(package);
     let file = folder.join(file);

@@ -1,6 +1,6 @@
-//! The commands of the README: `cargo xtask play`, `cargo xtask test`, `cargo xtask web`, `cargo xtask
-//! dist`, `cargo xtask nemesis`, `cargo xtask versus`. Each works on a fresh machine: a missing program is installed, or named together with the command
-//! that installs it.
+//! The commands of the README: `cargo xtask play`, `cargo xtask test`, `cargo xtask web`,
+//! `cargo xtask dist`, `cargo xtask nemesis`, `cargo xtask versus`. Each works on a fresh machine:
+//! a missing program is installed, or named together with the command that installs it.
 
 #[cfg(windows)]
 compile_error!(
@@ -78,8 +78,9 @@ enum Command {
     Test(test::Options),
     /// Builds the page into target/www and prints its size
     Web {
-        /// Measures size, time to first frame, frames, seeks, speed and memory in headless Chromium. Prints the results
-        /// and their budgets as JSON, and fails if a budget is exceeded
+        /// Measures size, time to first frame, frames, seeks, speed and memory in headless
+        /// Chromium. Prints the results and their budgets as JSON, and fails if a budget is
+        /// exceeded
         #[arg(long)]
         measure: bool,
         /// Regenerates the pictures of the README and the manual
@@ -88,15 +89,15 @@ enum Command {
         /// Tests the first screen and one lesson of the draft page in Firefox
         #[arg(long, conflicts_with_all = ["measure", "picture", "publish"])]
         firefox: bool,
-        /// Builds the site in this folder: the page and the manual. Also keeps the page under its core's hash, next to those of earlier
-        /// builds, so that old links keep working
+        /// Builds the site in this folder: the page and the manual. Also keeps the page under its
+        /// core's hash, next to those of earlier builds, so that old links keep working
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]
         publish: Option<PathBuf>,
         #[command(flatten)]
         addresses: web::Addresses,
     },
-    /// Runs real clusters under load while members are killed, paused, partitioned and replaced, and checks every
-    /// reply to the clients. Writes a timeline of each run to target/nemesis
+    /// Runs real clusters under load while members are killed, paused, partitioned and replaced,
+    /// and checks every reply to the clients. Writes a timeline of each run to target/nemesis
     Nemesis(nemesis::Args),
     /// Builds the npm package into target/npm
     Npm {

@@ -1,4 +1,5 @@
-//! `cargo xtask nemesis`: real servers while everything goes wrong that can, for as long as one likes.
+//! `cargo xtask nemesis`: real servers while everything goes wrong that can, for as long as one
+//! likes.
 
 use core::time::Duration;
 use std::process::ExitCode;

@@ -1,5 +1,5 @@
-//! Builds the page in one of two forms: optimised for size, in `target/www`, or as a quick draft, in `target/draft`.
-//! Each step runs only if its inputs have changed.
+//! Builds the page in one of two forms: optimised for size, in `target/www`, or as a quick draft,
+//! in `target/draft`. Each step runs only if its inputs have changed.
 
 mod order;
 mod squeeze;
@@ -17,8 +17,8 @@ use crate::step::{Step, both};
 use crate::toolchain::{self, Toolchain};
 use crate::{install, texts};
 
-/// The wasm features that rustc emits and every browser reads. With all features on, the optimiser emits
-/// proposals that browsers do not know yet.
+/// The wasm features that rustc emits and every browser reads. With all features on, the optimiser
+/// emits proposals that browsers do not know yet.
 const BROWSER_FEATURES: [&str; 8] = [
     "--enable-bulk-memory",
     "--enable-bulk-memory-opt",
@@ -75,7 +75,8 @@ pub(crate) fn optimised() -> Result<PathBuf> {
     Ok(page)
 }
 
-/// Builds the draft, and returns its folder. An edit of a style, a script or a text compiles nothing.
+/// Builds the draft, and returns its folder. An edit of a style, a script or a text compiles
+/// nothing.
 pub(crate) fn draft() -> Result<PathBuf> {
     let toolchain = Toolchain::find(toolchain::PAGE)?;
     let compile = toolchain.build(
@@ -104,8 +105,8 @@ pub(crate) fn draft() -> Result<PathBuf> {
     Ok(page)
 }
 
-/// Writes a compressed copy beside each file, where web servers look for it (`gzip_static` and `brotli_static` of
-/// nginx, `precompressed` of Caddy, and Otterkeeper's own server).
+/// Writes a compressed copy beside each file, where web servers look for it (`gzip_static` and
+/// `brotli_static` of nginx, `precompressed` of Caddy, and Otterkeeper's own server).
 pub(crate) fn compress(files: &[PathBuf]) -> Result<()> {
     let files: Vec<PathBuf> = files
         .iter()
@@ -115,7 +116,8 @@ pub(crate) fn compress(files: &[PathBuf]) -> Result<()> {
     step.args(&files).unlimited().run().map(drop)
 }
 
-/// Replaces the contents of `folder` with what `fill` writes, unless they were made from the same inputs.
+/// Replaces the contents of `folder` with what `fill` writes, unless they were made from the same
+/// inputs.
 fn rebuild(
     folder: &Path,
     mut inputs: Vec<PathBuf>,
@@ -149,7 +151,8 @@ fn compiled(profile: &str) -> PathBuf {
     folder.join("otterkeeper-web.wasm")
 }
 
-/// Builds a helper program. It shares the page's build folder, whose lock a build of the server never holds.
+/// Builds a helper program. It shares the page's build folder, whose lock a build of the server
+/// never holds.
 fn tool(package: &str) -> Result<PathBuf> {
     Step::cargo(&format!("build {package}"), &["build", "-p", package])
         .env("CARGO_TARGET_DIR", toolchain::folder())
@@ -196,7 +199,8 @@ fn write_texts(page: &Path) -> Result<()> {
 
 fn optimise(program: &Path, module: &Path) -> Result<()> {
     Step::new("optimise the page", program)
-        // A function that is written out at its only call is no longer like its copies, which pack well.
+        // A function that is written out at its only call is no longer like its copies, which pack
+        // well.
         .args(&["--no-inline=*"])
         // These passes shorten the module by removing repetition that compresses to almost nothing.
         .args(&[
@@ -245,8 +249,8 @@ fn say_length(page: &Path) -> Result<()> {
     Ok(fs::write(start, filled)?)
 }
 
-/// Gives the page's worker the list of files to keep for work without a network, and a version of the whole
-/// list.
+/// Gives the page's worker the list of files to keep for work without a network, and a version of
+/// the whole list.
 fn keep_offline(page: &Path) -> Result<()> {
     let worker = page.join("worker.js");
     let mut hasher = DefaultHasher::new();

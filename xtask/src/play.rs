@@ -41,7 +41,8 @@ const EDIT_POLL: Duration = Duration::from_millis(500);
 /// Where the cluster listens, and what happens once it serves.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Builds the optimised page and server instead of the quick draft; takes more than twice as long
+    /// Builds the optimised page and server instead of the quick draft; takes more than twice as
+    /// long
     #[arg(long)]
     release: bool,
     /// Does not open a browser
@@ -53,10 +54,12 @@ pub(crate) struct Options {
     /// The first node's address for ZooKeeper clients; the other nodes use the next ports
     #[arg(long, value_name = "ADDR", default_value_t = loopback(2181))]
     zk: SocketAddr,
-    /// The port of the page; 8079 if that is free and --http has port 8080, and any free port otherwise
+    /// The port of the page; 8079 if that is free and --http has port 8080, and any free port
+    /// otherwise
     #[arg(long, value_name = "PORT")]
     page_port: Option<u16>,
-    /// Writes through each node, reads it back, fetches the page, prints how long the page and the nodes took, then stops
+    /// Writes through each node, reads it back, fetches the page, prints how long the page and the
+    /// nodes took, then stops
     #[arg(long)]
     check: bool,
 }
@@ -103,8 +106,8 @@ pub(crate) fn play(options: &Options) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it. A `release`
-/// must also serve the page compressed.
+/// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it. A
+/// `release` must also serve the page compressed.
 pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
     // Two ports for each node, and one for the page.
     let first = free_ports((2 * NODES + 1).into())[0];
@@ -245,7 +248,8 @@ fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child)
     Ok(())
 }
 
-/// Keeps the draft page up to date until the cluster stops. The servers read it from disk, so they keep running.
+/// Keeps the draft page up to date until the cluster stops. The servers read it from disk, so they
+/// keep running.
 fn rebuild_on_edits(cluster: &mut Child) -> Result<()> {
     let sources = || {
         let folders = ["www", "web"].map(|name| files(&crate::root().join(name)));

@@ -15,7 +15,8 @@ static SPINNERS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 static FINISHED: Mutex<Vec<(Duration, String)>> = Mutex::new(Vec::new());
 static USES_STDERR: AtomicBool = AtomicBool::new(false);
 
-/// Sends all progress to the standard error, so that a program can read the result from the standard output.
+/// Sends all progress to the standard error, so that a program can read the result from the
+/// standard output.
 pub(crate) fn use_stderr() {
     USES_STDERR.store(true, Ordering::SeqCst);
 }

@@ -1,6 +1,6 @@
-//! Runs other programs: the screen shows which one runs and for how long, a file keeps its output, and a
-//! failure names the command, its last lines and the way out. A signal to `xtask` stops the running program
-//! too.
+//! Runs other programs: the screen shows which one runs and for how long, a file keeps its output,
+//! and a failure names the command, its last lines and the way out. A signal to `xtask` stops the
+//! running program too.
 
 use core::cell::Cell;
 use core::sync::atomic::{AtomicBool, Ordering};
@@ -104,8 +104,8 @@ impl Step {
         }
     }
 
-    /// `cargo`, as it was called to run this program. The target folder is always `target`, whatever the
-    /// user's own settings name. It has no time limit.
+    /// `cargo`, as it was called to run this program. The target folder is always `target`,
+    /// whatever the user's own settings name. It has no time limit.
     pub(crate) fn cargo(what: &str, arguments: &[&str]) -> Self {
         Self::new(
             what,
@@ -275,8 +275,8 @@ impl Step {
             .stdout(writer.try_clone()?)
             .stderr(writer);
         let child = spawn(&mut self.command)?;
-        // The command keeps its copy of the pipe's end, and the reader sees the end when the last copy is
-        // closed.
+        // The command keeps its copy of the pipe's end, and the reader sees the end when the last
+        // copy is closed.
         self.command.stdout(Stdio::null()).stderr(Stdio::null());
         let (sender, lines) = channel();
         std::thread::spawn(move || read_lines(reader, &sender));

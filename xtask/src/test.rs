@@ -50,7 +50,8 @@ pub(crate) struct Options {
     /// Limits the step `mutants` to the files that differ from this commit
     #[arg(long, value_name = "COMMIT")]
     changed_since: Option<String>,
-    /// Adds the results to those in this file, so that the last line covers several runs and counts each test once
+    /// Adds the results to those in this file, so that the last line covers several runs and counts
+    /// each test once
     #[arg(long, value_name = "FILE")]
     tally: Option<PathBuf>,
 }

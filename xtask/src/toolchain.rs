@@ -1,5 +1,5 @@
-//! Which compiler builds for other targets: the installed one when it has the target or can fetch it, else
-//! Debian's `rustc-web` with a standard library built from source.
+//! Which compiler builds for other targets: the installed one when it has the target or can fetch
+//! it, else Debian's `rustc-web` with a standard library built from source.
 
 use core::time::Duration;
 use std::fs;
@@ -17,7 +17,8 @@ pub(crate) const PAGE: &str = "wasm32-unknown-unknown";
 /// A target without a standard library: only a `no_std` crate builds for it.
 pub(crate) const BARE: &str = "wasm32v1-none";
 
-/// The target of a Mac. The server is checked for it, not built: a linker for it needs Apple's files.
+/// The target of a Mac. The server is checked for it, not built: a linker for it needs Apple's
+/// files.
 pub(crate) const MAC: &str = "aarch64-apple-darwin";
 /// The client is also checked for this target.
 pub(crate) const WINDOWS: &str = "x86_64-pc-windows-gnu";
@@ -32,7 +33,8 @@ const DEBIAN_FILES: [&str; 4] = [
 ];
 /// The source of the standard library below rustup's folder for a compiler.
 const SOURCE: &str = "lib/rustlib/src/rust/library/std/Cargo.toml";
-/// How long rustup may take to fetch a target, over a slow line too. Without a network it gives up by itself.
+/// How long rustup may take to fetch a target, over a slow line too. Without a network it gives up
+/// by itself.
 const RUSTUP_LIMIT: Duration = Duration::from_secs(600);
 /// The packages with a wasm target of other distributions that have a Rust of their own.
 const ELSEWHERE: &str = "Arch's `rust-wasm` or Fedora's `rust-std-static-wasm32-unknown-unknown`";
@@ -59,7 +61,8 @@ impl Toolchain {
         if has_target(target) {
             return Ok(Self::Installed);
         }
-        // After a refusal rustup is not asked again on the same day: that would cost time at every build.
+        // After a refusal rustup is not asked again on the same day: that would cost time at every
+        // build.
         let refused = crate::target("xtask/rustup-has-no-target");
         if is_recent(&refused) && debian_fits() {
             return Ok(Self::Debian);
@@ -85,16 +88,18 @@ impl Toolchain {
         Self::debian()
     }
 
-    /// A step that calls `cargo build` for `target` with `arguments`; the result lies below `target/wasm`.
-    /// `std` names the parts of the standard library to build where none is installed.
+    /// A step that calls `cargo build` for `target` with `arguments`; the result lies below
+    /// `target/wasm`. `std` names the parts of the standard library to build where none is
+    /// installed.
     pub(crate) fn build(self, what: &str, target: &str, std: &str, arguments: &[&str]) -> Step {
         self.call("build", what, target, std, arguments)
     }
 
-    /// As [`build`](Self::build), with a standard library that is built for size too, where its source can be had. That of
-    /// rustup is built for speed and brings a text for each panic, which takes a twelfth of the page. So a panic in the page
-    /// says nothing; the link that the page then shows opens the run, and `otterkeeper replay` panics with a text when it
-    /// plays the script that is exported there.
+    /// As [`build`](Self::build), with a standard library that is built for size too, where its
+    /// source can be had. That of rustup is built for speed and brings a text for each panic, which
+    /// takes a twelfth of the page. So a panic in the page says nothing; the link that the page
+    /// then shows opens the run, and `otterkeeper replay` panics with a text when it plays the
+    /// script that is exported there.
     pub(crate) fn build_small(self, what: &str, target: &str, arguments: &[&str]) -> Step {
         let std = "std,panic_abort";
         let step = self.build(what, target, std, arguments);
@@ -182,13 +187,14 @@ fn has_target(target: &str) -> bool {
     })
 }
 
-/// Whether the installed compiler has the source of its standard library, or rustup can fetch it. Without the source the page
-/// is somewhat larger, and works all the same.
+/// Whether the installed compiler has the source of its standard library, or rustup can fetch it.
+/// Without the source the page is somewhat larger, and works all the same.
 fn has_source() -> bool {
     component("rust-src", Path::new(SOURCE)).is_some()
 }
 
-/// The program that sums what an instrumented build has counted. `OTTERKEEPER_PROFDATA` names it where rustup cannot fetch it.
+/// The program that sums what an instrumented build has counted. `OTTERKEEPER_PROFDATA` names it
+/// where rustup cannot fetch it.
 pub(crate) fn profdata() -> Option<PathBuf> {
     let named = std::env::var_os("OTTERKEEPER_PROFDATA").map(PathBuf::from);
     named.or_else(|| {
@@ -206,7 +212,8 @@ pub(crate) fn host() -> Result<String> {
         .context("rustc did not report its host target")
 }
 
-/// A file of rustup's `component`, below the folder of the installed compiler. It is fetched if it is missing.
+/// A file of rustup's `component`, below the folder of the installed compiler. It is fetched if it
+/// is missing.
 fn component(name: &str, file: &Path) -> Option<PathBuf> {
     let sysroot = Command::new("rustc").args(["--print", "sysroot"]).output();
     let sysroot = String::from_utf8(sysroot.ok()?.stdout).ok()?;
@@ -223,12 +230,14 @@ fn component(name: &str, file: &Path) -> Option<PathBuf> {
     if fetched.is_ok_and(|outcome| outcome.status.success()) && file.exists() {
         return Some(file);
     }
-    // The next builds do not ask again on the same day. A file that cannot be written only costs time.
+    // The next builds do not ask again on the same day. A file that cannot be written only costs
+    // time.
     let _ = fs::write(refused, "");
     None
 }
 
-/// Whether Debian's packages are installed and new enough. Its stable release raises their version now and then.
+/// Whether Debian's packages are installed and new enough. Its stable release raises their version
+/// now and then.
 fn debian_fits() -> bool {
     let version = Command::new(DEBIAN_FILES[0]).arg("--version").output();
     DEBIAN_FILES.iter().all(|file| Path::new(file).exists())

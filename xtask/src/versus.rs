@@ -1,6 +1,6 @@
-//! `cargo xtask versus`: Otterkeeper beside ZooKeeper 3.9.5 on this machine, three processes each, in turn,
-//! with the same load from `otterkeeper bench`. Each result is the median of alternating rounds,
-//! because a machine's speed drifts.
+//! `cargo xtask versus`: Otterkeeper beside ZooKeeper 3.9.5 on this machine, three processes each,
+//! in turn, with the same load from `otterkeeper bench`. Each result is the median of alternating
+//! rounds, because a machine's speed drifts.
 
 mod bad_day;
 mod client;
@@ -30,8 +30,8 @@ use serde_json::Value;
 use self::ensemble::{Ensemble, Kind};
 use crate::step::Step;
 
-/// Seconds of mixed load on a fresh ensemble before the measurement: a Java virtual machine compiles its hot
-/// code in that time.
+/// Seconds of mixed load on a fresh ensemble before the measurement: a Java virtual machine
+/// compiles its hot code in that time.
 const WARM_UP: &str = "10";
 
 /// What to measure, and how often.
@@ -49,8 +49,8 @@ pub(crate) struct Args {
     /// Size of each value in bytes
     #[arg(long, default_value_t = 100)]
     value_bytes: u32,
-    /// Connects all clients to the leader, as with the floor server. By default they are spread over the members,
-    /// starting with a follower
+    /// Connects all clients to the leader, as with the floor server. By default they are spread
+    /// over the members, starting with a follower
     #[arg(long)]
     at_leader: bool,
     /// Adds workloads with 90% reads
@@ -62,16 +62,20 @@ pub(crate) struct Args {
     /// Measures the server packaged by `cargo xtask dist`, instead of building one
     #[arg(long)]
     packed: bool,
-    /// Instead measures memory per session, watch and znode, and the time for startup, session creation and watch fan-out
+    /// Instead measures memory per session, watch and znode, and the time for startup, session
+    /// creation and watch fan-out
     #[arg(long)]
     memory: bool,
-    /// Instead measures uneven load and overload alongside a light reader, on disks whose sync takes 1 ms (Linux)
+    /// Instead measures uneven load and overload alongside a light reader, on disks whose sync
+    /// takes 1 ms (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     deployed: bool,
-    /// Instead measures large trees of several shapes on a real disk: speed, memory, restarts and backups (Linux)
+    /// Instead measures large trees of several shapes on a real disk: speed, memory, restarts and
+    /// backups (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     large: bool,
-    /// Instead measures queues, locks, caches and settings with our clients and with Curator (Linux)
+    /// Instead measures queues, locks, caches and settings with our clients and with Curator
+    /// (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     recipes: bool,
     /// Instead measures lists, transactions and large values from clients that wait for each
@@ -180,7 +184,8 @@ fn take(program: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Lets a program serve all loads and lose a leader, which starts again, so that its compiler can learn from it.
+/// Lets a program serve all loads and lose a leader, which starts again, so that its compiler can
+/// learn from it.
 pub(crate) fn exercise(program: &Path) -> Result<()> {
     take(program)?;
     pipelines::exercise()
@@ -206,8 +211,8 @@ fn server() -> PathBuf {
     folder().join("program")
 }
 
-/// The servers of a load, which its clients take in turn. The role of a single client's server decides about its speed, so
-/// it is not left to the election.
+/// The servers of a load, which its clients take in turn. The role of a single client's server
+/// decides about its speed, so it is not left to the election.
 fn placed(mut addresses: Vec<String>, leader: usize, at_leader: bool) -> String {
     if at_leader {
         return addresses.swap_remove(leader);

@@ -1,4 +1,5 @@
-//! Small tools for every layer above: those of the protocol, and batches, varints and collections that clones share.
+//! Small tools for every layer above: those of the protocol, and batches, varints and collections
+//! that clones share.
 
 pub(crate) mod batch;
 #[doc(hidden)]

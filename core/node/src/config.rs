@@ -1,4 +1,5 @@
-//! A node's settings, and the limits that are the same everywhere. Every queue and every message has a limit.
+//! A node's settings, and the limits that are the same everywhere. Every queue and every message
+//! has a limit.
 // See docs/design-rules.md#limits.
 
 use alloc::string::String;
@@ -13,8 +14,9 @@ mod flaw;
 
 pub use self::flaw::Flaw;
 
-/// Upper bound of terms, indexes, timestamps and rounds. A message with a higher number comes from a faulty
-/// peer and is dropped, so that counting up never overflows and every zxid fits into Java's `long`.
+/// Upper bound of terms, indexes, timestamps and rounds. A message with a higher number comes from
+/// a faulty peer and is dropped, so that counting up never overflows and every zxid fits into
+/// Java's `long`.
 pub const MAX_COUNTER: u64 = 1 << 62;
 
 /// The default of [`NodeConfig::batch_wait`] on a server.
@@ -89,59 +91,63 @@ pub struct NodeConfig {
     pub id: NodeId,
     /// The random number of this member's data directory.
     pub replica: ReplicaId,
-    /// The members at the first start of the cluster, this node included. A configuration in the log or in a
-    /// snapshot replaces them. Empty for a node that will be added to an existing cluster.
+    /// The members at the first start of the cluster, this node included. A configuration in the
+    /// log or in a snapshot replaces them. Empty for a node that will be added to an existing
+    /// cluster.
     pub members: Configuration,
 
     /// Shortest election timeout.
     pub election_min: Span,
     /// Upper bound of the random part that is added to each election timeout.
     pub election_spread: Span,
-    /// Whether a node that asks for pre-votes gives way to one with a lower number, so that the two do not split the votes.
-    /// Servers have this; simulated clusters show Raft as the paper has it.
+    /// Whether a node that asks for pre-votes gives way to one with a lower number, so that the two
+    /// do not split the votes. Servers have this; simulated clusters show Raft as the paper has it.
     pub gives_way: bool,
-    /// Whether news of a commit goes with the next entries if these follow soon, and otherwise without an answer. Servers
-    /// have this; simulated clusters show each message.
+    /// Whether news of a commit goes with the next entries if these follow soon, and otherwise
+    /// without an answer. Servers have this; simulated clusters show each message.
     pub spares_messages: bool,
-    /// Longest time for which commands wait for those of other clients, to share their messages and syncs.
-    /// Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
+    /// Longest time for which commands wait for those of other clients, to share their messages and
+    /// syncs. Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
     // See docs/design-rules.md#batches.
     pub batch_wait: Span,
-    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers.
-    /// Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
-    /// applies only what is on its own disk.
+    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes
+    /// without such followers. Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve,
+    /// and a node applies only what is on its own disk.
     // See docs/design-rules.md#reserve.
     pub reserve_wait: Span,
-    /// From this many committed entries on, a step leaves them to the next one, which is due at once. Peers and the disk
-    /// then get their work first, and do it while this node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
+    /// From this many committed entries on, a step leaves them to the next one, which is due at
+    /// once. Peers and the disk then get their work first, and do it while this node applies.
+    /// Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
     pub apply_later_from: u32,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
-    /// How long a leader's disk may lag behind the commits of the others before it gives up its leadership. The limit
-    /// backs off to [`NodeConfig::stall_limit_max`] while the disk is known to be slow.
+    /// How long a leader's disk may lag behind the commits of the others before it gives up its
+    /// leadership. The limit backs off to [`NodeConfig::stall_limit_max`] while the disk is known
+    /// to be slow.
     pub disk_stall_limit: Span,
-    /// Time without a leader after which a server closes its client connections, so that clients look for a
-    /// server that has a leader.
+    /// Time without a leader after which a server closes its client connections, so that clients
+    /// look for a server that has a leader.
     pub leaderless_limit: Span,
     /// Longest time for which a ZooKeeper client stays connected during an outage that may pass by
     /// itself. No client stays for more than a third of its session timeout, unless the limit that
     /// defines the outage is longer. With zero, only those limits apply.
     // See docs/design-rules.md#outages.
     pub outage_grace: Span,
-    /// Time after which an unanswered message between members is sent again: a snapshot part, a probe, a read
-    /// index request or a forwarded command.
+    /// Time after which an unanswered message between members is sent again: a snapshot part, a
+    /// probe, a read index request or a forwarded command.
     pub retry: Span,
 
-    /// Whether this node takes part in lease reads: a leader with a lease answers linearizable reads without
-    /// a round trip. A lease needs this setting on the leader and on a quorum of voters. Clocks that drift
-    /// apart by more than `clock_drift_per_mille` make a leader answer with old data.
+    /// Whether this node takes part in lease reads: a leader with a lease answers linearizable
+    /// reads without a round trip. A lease needs this setting on the leader and on a quorum of
+    /// voters. Clocks that drift apart by more than `clock_drift_per_mille` make a leader answer
+    /// with old data.
     pub lease_reads: bool,
-    /// By how much one member's clock may run faster than another's. A lease ends that much earlier than the
-    /// shortest election timeout.
+    /// By how much one member's clock may run faster than another's. A lease ends that much earlier
+    /// than the shortest election timeout.
     pub clock_drift_per_mille: u32,
 
-    /// How far the timestamps in the log may be ahead of the leader's clock before the leader raises an
-    /// alarm.
+    /// How far the timestamps in the log may be ahead of the leader's clock before the leader
+    /// raises an alarm.
     pub stamp_ahead_limit: Span,
 
     /// Appends in flight to one peer.
@@ -149,29 +155,31 @@ pub struct NodeConfig {
     /// Time without progress after which a client's membership change is given up. An operator's
     /// lasts until it is met or cancelled.
     pub change_limit: Span,
-    /// How long a leader keeps sending to a removed member, so that the member learns of its removal.
+    /// How long a leader keeps sending to a removed member, so that the member learns of its
+    /// removal.
     pub farewell: Span,
-    /// Encoded bytes in flight to one peer: of entries, of forwarded commands, or of snapshot parts.
+    /// Encoded bytes in flight to one peer: of entries, of forwarded commands, or of snapshot
+    /// parts.
     pub inflight_bytes: u64,
     /// Encoded bytes of the entries in one append.
     pub append_bytes: u64,
-    /// Encoded bytes of uncommitted entries in a leader's log. Beyond this limit the leader refuses proposals
-    /// as busy.
+    /// Encoded bytes of uncommitted entries in a leader's log. Beyond this limit the leader refuses
+    /// proposals as busy.
     pub uncommitted_bytes: u64,
-    /// Encoded bytes of committed entries that a leader has not applied because they are not on its disk yet.
-    /// Beyond this limit the leader refuses proposals as busy.
+    /// Encoded bytes of committed entries that a leader has not applied because they are not on its
+    /// disk yet. Beyond this limit the leader refuses proposals as busy.
     pub unapplied_bytes: u64,
-    /// Encoded bytes of messages that wait until the facts in them are durable. Beyond this limit the oldest
-    /// are dropped, as if the network had lost them.
+    /// Encoded bytes of messages that wait until the facts in them are durable. Beyond this limit
+    /// the oldest are dropped, as if the network had lost them.
     pub withheld_bytes: u64,
-    /// Encoded bytes of commands of this node's clients that wait to be applied. Beyond this limit writes are
-    /// refused as busy.
+    /// Encoded bytes of commands of this node's clients that wait to be applied. Beyond this limit
+    /// writes are refused as busy.
     pub pending_bytes: u64,
-    /// Streams of forwarded commands that a leader keeps track of. Beyond this limit the stream that was
-    /// silent longest starts again.
+    /// Streams of forwarded commands that a leader keeps track of. Beyond this limit the stream
+    /// that was silent longest starts again.
     pub forward_streams: u32,
-    /// Read index requests that wait at a leader. Further requests are dropped, and their senders repeat
-    /// them.
+    /// Read index requests that wait at a leader. Further requests are dropped, and their senders
+    /// repeat them.
     pub waiting_reads: u32,
     /// Bytes of one snapshot part.
     pub snapshot_part_bytes: u64,
@@ -182,7 +190,8 @@ pub struct NodeConfig {
     /// Entries of the log in memory at which a snapshot is taken. A large tree waits for more.
     // See docs/design-rules.md#snapshots.
     pub compact_entries: u64,
-    /// Entries that stay in the log although a snapshot covers them, so that slow followers do not need the snapshot.
+    /// Entries that stay in the log although a snapshot covers them, so that slow followers do not
+    /// need the snapshot.
     pub keep_entries: u64,
     /// Encoded bytes of the entries that stay in the log although a snapshot covers them.
     pub keep_bytes: u64,
@@ -191,11 +200,13 @@ pub struct NodeConfig {
     pub session_min: Span,
     /// Longest session timeout that a client can have.
     pub session_max: Span,
-    /// Whether this server answers reads while it has no leader, to clients that accept read-only servers.
+    /// Whether this server answers reads while it has no leader, to clients that accept read-only
+    /// servers.
     pub read_only_mode: bool,
     /// Time between a leader's searches for empty containers.
     pub container_check: Span,
-    /// Bytes of past changes that are kept, so that clients which reconnect get the watch events they missed.
+    /// Bytes of past changes that are kept, so that clients which reconnect get the watch events
+    /// they missed.
     pub watch_history_bytes: u64,
     /// Bytes of this server's own record of recent changes and ended sessions, which explains them.
     pub explain_bytes: u64,
@@ -210,22 +221,22 @@ pub struct NodeConfig {
     pub watches_per_connection: u32,
     /// Ephemeral znodes of one session, or 0 for any number.
     pub ephemerals_per_session: u32,
-    /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`). See
-    /// [`NodeConfig::request_limit`].
+    /// Bytes of one client request, and so of one command in the log (ZooKeeper's
+    /// `jute.maxbuffer`). See [`NodeConfig::request_limit`].
     pub request_bytes: u32,
     /// Elements of one path.
     pub max_depth: u32,
     /// Bytes of the identities of one connection. All of them travel with every write.
     pub identity_bytes: u32,
 
-    /// The superuser, with all permissions: `user:` and the hash of `user:password`, as in the id of a
-    /// digest.
+    /// The superuser, with all permissions: `user:` and the hash of `user:password`, as in the id
+    /// of a digest.
     pub super_digest: Option<String>,
     /// Whether clients may change the members through this server. The access control list of
     /// `/zookeeper/config` must allow it too.
     pub reconfig: bool,
-    /// Authentication schemes of which each connection must have proved one before it is served. Empty to
-    /// serve every connection.
+    /// Authentication schemes of which each connection must have proved one before it is served.
+    /// Empty to serve every connection.
     pub enforce_auth: Vec<String>,
 
     /// Applied entries between two comparisons of the members' states.
@@ -234,9 +245,9 @@ pub struct NodeConfig {
 
     /// Whether the node emits `Note`s.
     pub notes: bool,
-    /// Whether the node leaves out what costs a server too much at each write or read, and only simulations need: its
-    /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can,
-    /// and marks silent sessions in the log.
+    /// Whether the node leaves out what costs a server too much at each write or read, and only
+    /// simulations need: its note, and the hash of the log in `Node::digest`. A lean node also
+    /// frees old entries and snapshots as soon as it can, and marks silent sessions in the log.
     pub lean: bool,
     /// The planted bug of this node. It has no effect without the feature `planted`.
     pub planted: Option<Flaw>,
@@ -279,7 +290,8 @@ impl NodeConfig {
             forward_streams: 1_024,
             waiting_reads: 4_096,
             snapshot_part_bytes: 256 << 10,
-            // The log and the watch history are most of what a node with many small znodes keeps beside them.
+            // The log and the watch history are most of what a node with many small znodes keeps
+            // beside them.
             compact_bytes: 32 << 20,
             compact_entries: 1_000_000,
             keep_entries: 10_000,
@@ -347,7 +359,8 @@ impl NodeConfig {
         (self.append_bytes / 512).clamp(1, 2_048)
     }
 
-    /// The most work for a client's write, which cannot be split. It grows with the longest request.
+    /// The most work for a client's write, which cannot be split. It grows with the longest
+    /// request.
     pub(crate) fn write_cost(&self) -> u64 {
         16_000 * u64::from(self.request_limit()).div_ceil(1 << 20).max(1)
     }
@@ -357,8 +370,8 @@ impl NodeConfig {
         Span(self.session_min.0 / 8)
     }
 
-    /// How long a member may go without writing or applying what it should. After that it gives up any leadership and
-    /// sends its clients away.
+    /// How long a member may go without writing or applying what it should. After that it gives up
+    /// any leadership and sends its clients away.
     #[must_use]
     pub fn stall_limit_max(&self) -> Span {
         self.disk_stall_limit.max(STALL_LIMIT_MAX)
@@ -381,8 +394,8 @@ impl NodeConfig {
         self.election_min + self.election_spread
     }
 
-    /// Whether this node has this planted bug. The server is built without planted bugs, and there the answer
-    /// is constant.
+    /// Whether this node has this planted bug. The server is built without planted bugs, and there
+    /// the answer is constant.
     // See docs/design-rules.md#planted-bugs.
     #[must_use]
     #[inline]
@@ -396,7 +409,8 @@ pub(crate) fn without_drift(span: Span, drift_per_mille: u32) -> Span {
     Span(span.0.saturating_mul(1_000) / (1_000 + u64::from(drift_per_mille)))
 }
 
-/// How much longer than `retry` the answer to a message of this length may take before the message counts as lost.
+/// How much longer than `retry` the answer to a message of this length may take before the message
+/// counts as lost.
 pub(crate) const fn transfer_time(retry: Span, bytes: u64) -> Span {
     retry.times(bytes >> 20)
 }

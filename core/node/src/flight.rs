@@ -1,5 +1,6 @@
-//! What a server's flight recorder keeps: when which message was sent and received, and when the member's role, its
-//! indexes and its own notes changed. A record has no payload, no credential and no entropy.
+//! What a server's flight recorder keeps: when which message was sent and received, and when the
+//! member's role, its indexes and its own notes changed. A record has no payload, no credential and
+//! no entropy.
 //!
 //! [`wire`] has the bytes of records and of the file that holds those of several members.
 
@@ -68,7 +69,8 @@ pub enum What {
 }
 
 impl What {
-    /// Whether it belongs to an election or a fault. Such records are few, and are kept longer than the others.
+    /// Whether it belongs to an election or a fault. Such records are few, and are kept longer than
+    /// the others.
     #[must_use]
     pub fn is_rare(&self) -> bool {
         match self {
@@ -172,7 +174,8 @@ pub struct Header {
     pub term: Term,
     /// The entry that the message names: `last`, `prev` or `hint`.
     pub entry: LogId,
-    /// The index that the message names beside it: `commit`, `matched`, `prev` of a rejection, or `index`.
+    /// The index that the message names beside it: `commit`, `matched`, `prev` of a rejection, or
+    /// `index`.
     pub index: Index,
     /// The number that the message names: `round`, `number`, `at`, or the digest of a state.
     pub number: u64,
@@ -313,8 +316,9 @@ impl Header {
         )
     }
 
-    /// A message with this header, whose entries and commands are empty. The entries have the term of the message, and
-    /// there are at most `most`, because a header from a file may claim any number.
+    /// A message with this header, whose entries and commands are empty. The entries have the term
+    /// of the message, and there are at most `most`, because a header from a file may claim any
+    /// number.
     #[must_use]
     pub fn to_message(&self, most: usize) -> PeerMessage {
         let Self {
@@ -516,8 +520,8 @@ pub struct Recorder {
     pub heartbeat: Span,
 }
 
-/// A piece of a recording. A file is a sequence of pieces: those of one member after those of another, and those of the
-/// state and the log at the end, if they were asked for.
+/// A piece of a recording. A file is a sequence of pieces: those of one member after those of
+/// another, and those of the state and the log at the end, if they were asked for.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Piece {
     /// The pieces of a member begin.

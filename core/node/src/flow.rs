@@ -33,7 +33,8 @@ pub use self::write_line::{Room, Turn, WriteLine};
 use crate::base::id::NodeId;
 use crate::config::{Flaw, MAX_REQUEST_BYTES, NodeConfig, SHORT_REQUEST_BYTES};
 
-/// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as cursors.
+/// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as
+/// cursors.
 pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
 
 /// The default of the setting `unsent-bytes`.
@@ -46,9 +47,11 @@ pub const WAKE_PORTION: usize = 512;
 /// The limits around a node in bytes, all derived from its settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Large requests and replies that all connections may handle between two steps. A longer reply is deferred.
+    /// Large requests and replies that all connections may handle between two steps. A longer reply
+    /// is deferred.
     pub step: usize,
-    /// Requests and replies count as large from this size on. The limit on their number covers smaller ones.
+    /// Requests and replies count as large from this size on. The limit on their number covers
+    /// smaller ones.
     pub large: usize,
     /// The longest request of which the peers get no warning.
     pub short: usize,

@@ -1,8 +1,9 @@
-//! One member of an Otterkeeper cluster: a coordination service on Raft as one deterministic state machine.
+//! One member of an Otterkeeper cluster: a coordination service on Raft as one deterministic state
+//! machine.
 //!
 //! A driver owns a [`node::Node`], and supplies its clock, network and disk. The documentation of
-//! `otterkeeper-core` opens with [the driver's duties](../otterkeeper_core/index.html#the-drivers-duties)
-//! and a complete example.
+//! `otterkeeper-core` opens with [the driver's
+//! duties](../otterkeeper_core/index.html#the-drivers-duties) and a complete example.
 //!
 //! The modules of `otterkeeper-protocol` are re-exported under the same paths.
 
@@ -13,8 +14,8 @@ extern crate alloc;
 
 pub use otterkeeper_protocol::{client, recipe, request};
 
-// The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
-// in `tests/repo/tidy/layers.rs`.
+// The layers, lowest first: a module imports only from layers listed before it. The exact rule is
+// the table in `tests/repo/tidy/layers.rs`.
 
 // Utilities.
 pub mod base;

@@ -1,5 +1,5 @@
-//! Configurations: the members of a cluster and their roles, as the log and snapshots hold them. Which
-//! configuration is in force is decided in `raft::membership`.
+//! Configurations: the members of a cluster and their roles, as the log and snapshots hold them.
+//! Which configuration is in force is decided in `raft::membership`.
 
 use alloc::format;
 use alloc::string::String;
@@ -21,14 +21,15 @@ pub use text::{Reader, is_named, named, named_with_election_port, parse, shown};
 pub struct Member {
     /// The member's number.
     pub id: NodeId,
-    /// The random number of the member's data directory. A member may come back with its number and another
-    /// data directory, but then it is another replica.
+    /// The random number of the member's data directory. A member may come back with its number and
+    /// another data directory, but then it is another replica.
     // See docs/design-rules.md#identity.
     pub replica: ReplicaId,
     /// The address for other members. Only drivers read it; empty if they need none.
     pub address: String,
-    /// The address for clients of ZooKeeper's protocol, as HOST:PORT, or what [`named`] makes of one that an
-    /// operator has named for them. Clients find it in `/zookeeper/config`; empty if it is unknown.
+    /// The address for clients of ZooKeeper's protocol, as HOST:PORT, or what [`named`] makes of
+    /// one that an operator has named for them. Clients find it in `/zookeeper/config`; empty if it
+    /// is unknown.
     pub clients: String,
     /// The member's role.
     pub role: MemberRole,
@@ -73,8 +74,9 @@ impl MemberRole {
     }
 }
 
-/// The members of a cluster, in ascending order of their distinct numbers. Clones share the members, because
-/// the simulator clones whole nodes and each node compares configurations in every step.
+/// The members of a cluster, in ascending order of their distinct numbers. Clones share the
+/// members, because the simulator clones whole nodes and each node compares configurations in every
+/// step.
 #[derive(Clone, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Configuration {
     members: Arc<[Member]>,
@@ -98,8 +100,8 @@ impl Configuration {
         }
     }
 
-    /// A configuration of voters without replica ids and addresses, for clusters whose driver does not check
-    /// them.
+    /// A configuration of voters without replica ids and addresses, for clusters whose driver does
+    /// not check them.
     #[must_use]
     pub fn of_voters(ids: impl IntoIterator<Item = NodeId>) -> Self {
         let member = |id| Member {
@@ -157,9 +159,9 @@ impl Configuration {
         self.with(|role| role == MemberRole::Learner)
     }
 
-    /// The next step from this configuration to `target`; `None` on arrival. Neither may be joint. First the
-    /// new members become learners. When they have caught up, a joint phase changes the voters. Then the rest
-    /// changes.
+    /// The next step from this configuration to `target`; `None` on arrival. Neither may be joint.
+    /// First the new members become learners. When they have caught up, a joint phase changes the
+    /// voters. Then the rest changes.
     #[must_use]
     pub fn towards(&self, target: &Self) -> Option<Step> {
         if self == target {
@@ -189,8 +191,8 @@ impl Configuration {
     /// This configuration after a change.
     ///
     /// # Errors
-    /// If the change is invalid, for example because no voter would be left or two members would share an
-    /// address; or if a new member has no replica id.
+    /// If the change is invalid, for example because no voter would be left or two members would
+    /// share an address; or if a new member has no replica id.
     pub fn changed(&self, change: &Change) -> Result<Self, BadChange> {
         let mut members = self.members.to_vec();
         let mut unknown_replica = false;
@@ -257,8 +259,8 @@ impl Configuration {
         self.changed(change).is_ok_and(|changed| changed == *self)
     }
 
-    /// The text of `/zookeeper/config` as the znode holds it: a line for each member, then the version. Clients
-    /// get what [`shown`] makes of it.
+    /// The text of `/zookeeper/config` as the znode holds it: a line for each member, then the
+    /// version. Clients get what [`shown`] makes of it.
     #[must_use]
     pub fn text(&self, version: Index) -> String {
         let mut text = String::new();
@@ -352,8 +354,8 @@ const MAX_ADDRESS: usize = 255;
 /// A requested change of the members.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Change {
-    /// Some members leave, and others join or get another role. A known member keeps its replica id if the
-    /// change says 0, and its addresses if they are empty.
+    /// Some members leave, and others join or get another role. A known member keeps its replica id
+    /// if the change says 0, and its addresses if they are empty.
     Incremental {
         /// The new or changed members, as voters or learners.
         joining: Vec<Member>,
@@ -378,7 +380,8 @@ pub enum BadChange {
 pub enum Step {
     /// The voters stay the same.
     Simple(Configuration),
-    /// The voters change in a joint phase. Its `settled` configuration follows once this one is committed.
+    /// The voters change in a joint phase. Its `settled` configuration follows once this one is
+    /// committed.
     Joint(Configuration),
 }
 
@@ -433,8 +436,8 @@ mod tests {
         }
     }
 
-    /// From any configuration to any other: each change of voters is joint, each new voter was a learner
-    /// before, and no number belongs to two replicas at once.
+    /// From any configuration to any other: each change of voters is joint, each new voter was a
+    /// learner before, and no number belongs to two replicas at once.
     #[test]
     fn any_set_leads_to_any_set() {
         let mut rng = Rng::new(4);

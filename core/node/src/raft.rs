@@ -133,8 +133,8 @@ pub enum Effect {
         /// The snapshot.
         meta: SnapshotMeta,
     },
-    /// Answer the linearizable reads up to this request once `index` is applied. The state then holds every
-    /// write that was acknowledged before the request.
+    /// Answer the linearizable reads up to this request once `index` is applied. The state then
+    /// holds every write that was acknowledged before the request.
     Confirmed {
         /// The number of the read index request, as `begin_read` returned it.
         number: u64,
@@ -189,7 +189,8 @@ pub struct Raft {
     write_due: Time,
     /// The snapshot in force. It is durable, and a leader offers it to peers.
     snapshot: Option<SnapshotMeta>,
-    /// A received snapshot whose write is in flight. Until the write is reported, appends are ignored.
+    /// A received snapshot whose write is in flight. Until the write is reported, appends are
+    /// ignored.
     installing: Option<SnapshotMeta>,
     /// The snapshot after which this node has last declined an offer, and when it first did.
     declined_offer: Option<(Index, Time)>,
@@ -458,8 +459,8 @@ impl Raft {
         }
     }
 
-    /// Adds an entry to the log of a leader. The next `flush` sends it, unless it waits for its batch
-    /// (`NodeConfig::batch_wait`).
+    /// Adds an entry to the log of a leader. The next `flush` sends it, unless it waits for its
+    /// batch (`NodeConfig::batch_wait`).
     ///
     /// # Errors
     /// Why the leader does not take the entry, or that this node does not lead.
@@ -494,7 +495,8 @@ impl Raft {
         if self.log.bytes() + bytes <= uncommitted.min(unapplied) {
             return true;
         }
-        // Very long entries do not count, or one would shut out all others. Each member has at most one under way.
+        // Very long entries do not count, or one would shut out all others. Each member has at most
+        // one under way.
         let long_after = |last: Index| -> u64 {
             let long = self.long_entries.iter().filter(|(index, _)| last < *index);
             long.map(|(_, bytes)| bytes).sum()

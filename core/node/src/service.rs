@@ -1,5 +1,5 @@
-//! The coordination service as a state machine: znodes, sessions, watches, permissions and quotas. The
-//! service applies commands in the order of the log.
+//! The coordination service as a state machine: znodes, sessions, watches, permissions and quotas.
+//! The service applies commands in the order of the log.
 
 pub mod acl;
 pub mod command;

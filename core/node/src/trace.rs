@@ -1,8 +1,8 @@
 //! Recorded runs. A trace holds the calls that each node got: its boots, and each `handle` with the
 //! time and the inputs.
 //!
-//! Outputs are computed again on replay. A message is an input of its receiver, so the calls of one node
-//! replay alone. Digests along the way show where a replay diverges.
+//! Outputs are computed again on replay. A message is an input of its receiver, so the calls of one
+//! node replay alone. Digests along the way show where a replay diverges.
 
 pub mod wire;
 

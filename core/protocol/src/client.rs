@@ -1,23 +1,25 @@
-//! A client implemented as a state machine, with no sockets, clock or entropy of its own. It keeps one session
-//! alive on any of the servers, matches replies to calls, and re-registers watches on each new connection. The web
-//! page, the simulator, the command line and the client library all drive it. It knows about requests and replies,
-//! but not about nodes or Raft.
+//! A client implemented as a state machine, with no sockets, clock or entropy of its own. It keeps
+//! one session alive on any of the servers, matches replies to calls, and re-registers watches on
+//! each new connection. The web page, the simulator, the command line and the client library all
+//! drive it. It knows about requests and replies, but not about nodes or Raft.
 //!
 //! The driver must:
 //!
-//! 1. Perform every output, in order: open connections, send on them, close them, and deliver events to the callers.
-//!    Requests for a connection that is still opening must be queued until it is open.
-//! 2. Report what arrives on a connection in order, and report the connection's end exactly once, each with its ID
-//!    (`link`). The client ignores reports about older connections.
-//! 3. Call `handle(now, Input::Wake, ..)` at `deadline()`, after any inputs that have already arrived.
+//! 1. Perform every output, in order: open connections, send on them, close them, and deliver
+//!    events to the callers. Requests for a connection that is still opening must be queued until
+//!    it is open.
+//! 2. Report what arrives on a connection in order, and report the connection's end exactly once,
+//!    each with its ID (`link`). The client ignores reports about older connections.
+//! 3. Call `handle(now, Input::Wake, ..)` at `deadline()`, after any inputs that have already
+//!    arrived.
 //! 4. Give each call a unique ID.
 //!
-//! In return, every call gets exactly one outcome, in call order. When a connection breaks, the client resends the
-//! in-flight requests on the next one, in order. Writes carry sequence numbers, so the servers recognise a
-//! duplicate and return the original reply. An outcome is unknown if the session ends before the reply arrives. It
-//! is unknown as soon as the connection breaks for requests that cannot be resent: `Close`, `Reconfig`, and all
-//! requests if `ClientConfig::repeat` is off. Unknown outcomes are reported before the event for the end of the
-//! connection or session.
+//! In return, every call gets exactly one outcome, in call order. When a connection breaks, the
+//! client resends the in-flight requests on the next one, in order. Writes carry sequence numbers,
+//! so the servers recognise a duplicate and return the original reply. An outcome is unknown if the
+//! session ends before the reply arrives. It is unknown as soon as the connection breaks for
+//! requests that cannot be resent: `Close`, `Reconfig`, and all requests if `ClientConfig::repeat`
+//! is off. Unknown outcomes are reported before the event for the end of the connection or session.
 //!
 //! The client has no more writes in flight than its session [keeps replies](ReplyCache), and at
 //! most 1,000 requests of all kinds. Later calls wait their turn.
@@ -130,8 +132,9 @@ pub struct Client {
     /// Attempts to connect since the session was last attached.
     attempts: u32,
     state: State,
-    /// An expired session that the program does not know of yet. The event follows with the next input, so that a call
-    /// made because of an unknown outcome is refused, and not sent in the next session.
+    /// An expired session that the program does not know of yet. The event follows with the next
+    /// input, so that a call made because of an unknown outcome is refused, and not sent in the
+    /// next session.
     ended: Option<SessionId>,
     /// The number of the last link.
     link: u64,
@@ -145,11 +148,12 @@ pub struct Client {
     last_zxid: Index,
     /// The persistent watches have reported all events up to this zxid.
     reported_zxid: Index,
-    /// The number of open requests that register persistent watches again. Until they are answered, a reply does not
-    /// prove that earlier events have arrived.
+    /// The number of open requests that register persistent watches again. Until they are answered,
+    /// a reply does not prove that earlier events have arrived.
     rearming: usize,
-    /// Whether several requests register the persistent watches again. The server repeats missed events for each request
-    /// in turn, so until all are answered an event does not prove that earlier ones have arrived.
+    /// Whether several requests register the persistent watches again. The server repeats missed
+    /// events for each request in turn, so until all are answered an event does not prove that
+    /// earlier ones have arrived.
     in_parts: bool,
     /// When watches were last restored.
     rearmed: Time,
@@ -177,8 +181,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// Creates a client that starts connecting at `now`. The seed determines its random choices, such as the order
-    /// of the servers.
+    /// Creates a client that starts connecting at `now`. The seed determines its random choices,
+    /// such as the order of the servers.
     #[must_use]
     pub fn new(config: ClientConfig, seed: u64, now: Time) -> Self {
         let mut rng = Rng::new(seed);
@@ -274,7 +278,8 @@ impl Client {
         self.session
     }
 
-    /// Whether the session is attached to a server that has no leader and serves only reads from its local state.
+    /// Whether the session is attached to a server that has no leader and serves only reads from
+    /// its local state.
     #[must_use]
     pub fn is_read_only(&self) -> bool {
         self.is_read_only && self.is_attached()

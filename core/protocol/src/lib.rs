@@ -1,13 +1,13 @@
-//! What Otterkeeper's clients and servers share: requests and replies, their bytes, a client without sockets, and the
-//! recipes on top of it. Nothing here does I/O or reads a clock.
+//! What Otterkeeper's clients and servers share: requests and replies, their bytes, a client
+//! without sockets, and the recipes on top of it. Nothing here does I/O or reads a clock.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
 
-// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
-// in `tests/repo/tidy/layers.rs`.
+// The layers, from the lowest up: a module imports only from layers above it in this list. The
+// exact rule is the table in `tests/repo/tidy/layers.rs`.
 
 // Small tools.
 pub mod base;

@@ -1,21 +1,22 @@
 //! Locks, semaphores, leader election, queues, group membership, service discovery, settings, tree
 //! caches, barriers and counters, built on znodes.
 //!
-//! Each recipe is a small state machine that consumes the client's events and produces requests. The znode layouts
-//! match kazoo's, so applications can share locks and queues with kazoo clients.
+//! Each recipe is a small state machine that consumes the client's events and produces requests.
+//! The znode layouts match kazoo's, so applications can share locks and queues with kazoo clients.
 //!
-//! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to that request. A driver
-//! that runs several recipes on one client must route each `Done` to the recipe that made the request, and broadcast
-//! all other events. [`RecipeSet`] does this. A recipe fails if a request is throttled, so our own clients repeat such a
-//! request for it.
+//! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to
+//! that request. A driver that runs several recipes on one client must route each `Done` to the
+//! recipe that made the request, and broadcast all other events. [`RecipeSet`] does this. A recipe
+//! fails if a request is throttled, so our own clients repeat such a request for it.
 //!
 //! The recipes avoid three common pitfalls:
 //!
-//! - *Herd effect.* Each contender watches only its predecessor, so a release wakes a single client.
-//! - *Orphaned znodes.* If the reply to a create is lost, the znode may exist. The recipe finds it by its unique name, and
-//!   adopts it only if the current session owns it.
-//! - *Stale znodes.* A znode from a previous session may still exist under the recipe's name. The recipe ignores or
-//!   deletes it, but never mistakes it for its own.
+//! - *Herd effect.* Each contender watches only its predecessor, so a release wakes a single
+//!   client.
+//! - *Orphaned znodes.* If the reply to a create is lost, the znode may exist. The recipe finds it
+//!   by its unique name, and adopts it only if the current session owns it.
+//! - *Stale znodes.* A znode from a previous session may still exist under the recipe's name. The
+//!   recipe ignores or deletes it, but never mistakes it for its own.
 
 pub mod barrier;
 pub mod cache;

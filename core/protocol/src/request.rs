@@ -1,4 +1,5 @@
-//! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error codes.
+//! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error
+//! codes.
 //!
 //! Their derived encoding is that of client frames and log entries, which `tests/released/golden`
 //! pins.
@@ -43,8 +44,8 @@ pub enum Request {
         /// An arbitrary string, which the reply echoes.
         path: String,
     },
-    /// Adds an identity to this connection for subsequent requests. If the server rejects the credentials, it closes
-    /// the connection.
+    /// Adds an identity to this connection for subsequent requests. If the server rejects the
+    /// credentials, it closes the connection.
     Auth {
         /// The authentication scheme, for example `digest`.
         scheme: String,
@@ -57,11 +58,13 @@ pub enum Request {
     WhoAmI,
     /// Keeps the session alive.
     Ping,
-    /// Closes the session. The server deletes the session's ephemeral znodes, replies, and closes the connection.
+    /// Closes the session. The server deletes the session's ephemeral znodes, replies, and closes
+    /// the connection.
     Close,
     /// A linearizable read, which reflects every write that was acknowledged before the request.
     Latest(Read),
-    /// Performs several reads against the same state. Each succeeds or fails independently, and none sets a watch.
+    /// Performs several reads against the same state. Each succeeds or fails independently, and
+    /// none sets a watch.
     MultiRead(Vec<Read>),
     /// Adds a persistent watch, which stays registered after it fires.
     AddWatch {
@@ -74,8 +77,8 @@ pub enum Request {
     },
     /// Lists one page of a znode's children, with their Stats.
     List(List),
-    /// Restores the watches of a previous connection. The server sends the events that the client missed, and registers
-    /// the watches that have not fired.
+    /// Restores the watches of a previous connection. The server sends the events that the client
+    /// missed, and registers the watches that have not fired.
     SetWatches(SetWatches),
     /// Checks whether this connection has a watch of the given kind on a path.
     CheckWatches {
@@ -119,8 +122,8 @@ impl Request {
     }
 }
 
-/// A write with a sequence number, which makes it safe to retry. A client that loses its connection before the reply
-/// arrives resends the write and receives the original reply.
+/// A write with a sequence number, which makes it safe to retry. A client that loses its connection
+/// before the reply arrives resends the write and receives the original reply.
 ///
 /// A session caches the replies to its most recent writes ([`ReplyCache`]). If the reply has been
 /// evicted, a retry fails with [`Error::OutcomeUnknown`].
@@ -128,7 +131,8 @@ impl Request {
 pub struct Once {
     /// The sequence number, which must be higher than that of any earlier write in this session.
     pub number: u64,
-    /// Acknowledges the replies to all writes up to this sequence number, so that the server can evict them.
+    /// Acknowledges the replies to all writes up to this sequence number, so that the server can
+    /// evict them.
     pub answered: u64,
     /// The write to apply.
     pub change: Change,
@@ -180,14 +184,14 @@ pub struct Connect {
     pub password: Password,
     /// The requested session timeout, in milliseconds. The server clamps it to its limits.
     pub timeout_ms: u32,
-    /// The highest zxid that the client has seen. A server that has not reached this zxid closes the
-    /// connection.
+    /// The highest zxid that the client has seen. A server that has not reached this zxid closes
+    /// the connection.
     pub last_zxid: Index,
     /// Whether the client accepts a server that has no leader and serves only reads.
     pub read_only: bool,
-    /// When opening a new session: the ID and password of a previous session to close in the same log entry, so that
-    /// its ephemeral znodes are gone by the time the new session opens. Ignored if the session is unknown or the
-    /// password is wrong.
+    /// When opening a new session: the ID and password of a previous session to close in the same
+    /// log entry, so that its ephemeral znodes are gone by the time the new session opens. Ignored
+    /// if the session is unknown or the password is wrong.
     pub replaces: Option<(SessionId, Password)>,
 }
 
@@ -229,7 +233,8 @@ pub type Password = [u8; 16];
 pub enum WatchMode {
     /// Fires when the znode or its list of children changes.
     Persistent = 0,
-    /// Fires when the znode or any descendant is created, changed or deleted. Sends no `NodeChildrenChanged` events.
+    /// Fires when the znode or any descendant is created, changed or deleted. Sends no
+    /// `NodeChildrenChanged` events.
     Recursive = 1,
 }
 
@@ -270,11 +275,13 @@ pub struct SetWatches {
 pub struct List {
     /// The path of the parent.
     pub path: String,
-    /// Lists only names that sort after this one. Pass the last name of the previous page, or "" for the first page.
+    /// Lists only names that sort after this one. Pass the last name of the previous page, or ""
+    /// for the first page.
     pub after: String,
     /// Lists only names that start with this prefix.
     pub prefix: String,
-    /// The maximum number of children to return. A page also ends early if it would exceed the request size limit.
+    /// The maximum number of children to return. A page also ends early if it would exceed the
+    /// request size limit.
     pub limit: u32,
     /// Whether to include each child's data.
     pub data: bool,
@@ -325,7 +332,8 @@ pub enum ReadKind {
     Children,
     /// The number of znodes below this one, at any depth.
     Descendants,
-    /// The paths of this session's ephemeral znodes that start with the given prefix. "" and "/" match all of them.
+    /// The paths of this session's ephemeral znodes that start with the given prefix. "" and "/"
+    /// match all of them.
     Ephemerals,
 }
 
@@ -343,8 +351,8 @@ pub enum Response {
         /// Whether the session is read-only, and therefore local to this server.
         read_only: bool,
     },
-    /// Reply to `Connect`: the session has ended, or the password is wrong. The server then closes the
-    /// connection.
+    /// Reply to `Connect`: the session has ended, or the password is wrong. The server then closes
+    /// the connection.
     Expired,
     /// Reply to a create.
     Created {
@@ -380,11 +388,11 @@ pub enum Response {
         /// The parent's Stat.
         stat: Stat,
     },
-    /// Reply to a multi, with one result for each operation, or to several reads, with one result for each
-    /// read.
+    /// Reply to a multi, with one result for each operation, or to several reads, with one result
+    /// for each read.
     ///
-    /// If an operation of a multi failed, all results are errors: `Error::Ok` before the failed operation,
-    /// and `Error::RuntimeInconsistency` after it.
+    /// If an operation of a multi failed, all results are errors: `Error::Ok` before the failed
+    /// operation, and `Error::RuntimeInconsistency` after it.
     Multi(Vec<Result<Self, Error>>),
     /// Reply to a read of `Descendants`.
     Count(u32),
@@ -401,14 +409,14 @@ pub enum Response {
     },
     /// Reply to an `AddWatch`.
     Watching {
-        /// Whether the server replayed every change since the requested zxid. If `false`, its history no longer goes
-        /// back that far, and the client must reread the znodes.
+        /// Whether the server replayed every change since the requested zxid. If `false`, its
+        /// history no longer goes back that far, and the client must reread the znodes.
         complete: bool,
     },
     /// Reply to a `SetWatches`. Missed events are sent before it.
     WatchesSet {
-        /// Whether every change missed by a persistent watch was replayed. If `false`, the client must reread the
-        /// znodes.
+        /// Whether every change missed by a persistent watch was replayed. If `false`, the client
+        /// must reread the znodes.
         complete: bool,
     },
     /// Reply to a `CheckWatches`: the connection has such a watch.
@@ -435,7 +443,8 @@ pub enum Response {
 /// A server's reply, with the zxid of the state that it reflects.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reply {
-    /// The last index that the server had applied. For a write, this is at least the index of the write itself.
+    /// The last index that the server had applied. For a write, this is at least the index of the
+    /// write itself.
     pub zxid: Index,
     /// The successful reply, or the error.
     pub result: Result<Response, Error>,
@@ -480,7 +489,8 @@ pub enum CloseReason {
     Expired,
     /// The session has moved to another connection.
     Moved,
-    /// This server is behind: it has not reached a zxid that the client has seen, or has stopped applying entries.
+    /// This server is behind: it has not reached a zxid that the client has seen, or has stopped
+    /// applying entries.
     Behind,
     /// This server has had no contact with a leader for longer than `NodeConfig::leaderless_limit`,
     /// or is not a member.

@@ -1,10 +1,11 @@
-//! A cluster as the page shows it, whatever the cluster is: a simulation, a recording, or real servers.
+//! A cluster as the page shows it, whatever the cluster is: a simulation, a recording, or real
+//! servers.
 //!
-//! The stage, the story and the tables read a [`ClusterView`]. What happens over time reaches them as
-//! [`SimEvent`](crate::sim::SimEvent)s beside it.
+//! The stage, the story and the tables read a [`ClusterView`]. What happens over time reaches them
+//! as [`SimEvent`](crate::sim::SimEvent)s beside it.
 //!
-//! The required methods say what every source knows. The others may stay as they are, and then say that the
-//! source does not know:
+//! The required methods say what every source knows. The others may stay as they are, and then say
+//! that the source does not know:
 //!
 //! | Source | Leaves unknown |
 //! |---|---|
@@ -12,8 +13,8 @@
 //! | recording | clocks and disks, unless the trace has them |
 //! | real servers | messages under way, the state of links, the calls of clients, broken invariants |
 //!
-//! A view is read several times a second. Its methods give small values or borrow from the source, so that no
-//! log and no tree is copied.
+//! A view is read several times a second. Its methods give small values or borrow from the source,
+//! so that no log and no tree is copied.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -64,8 +65,8 @@ pub struct MemberView {
     pub log_bytes: u64,
     /// The last index in its snapshot.
     pub snapshot: Option<Index>,
-    /// When its election timer was armed and when the timer runs out, by its own clock. For a leader, the
-    /// quorum check.
+    /// When its election timer was armed and when the timer runs out, by its own clock. For a
+    /// leader, the quorum check.
     pub election_timer: (Time, Time),
     /// When it last heard its leader, by its own clock.
     pub heard: Option<Time>,
@@ -197,7 +198,8 @@ pub trait ClusterView {
         Vec::new()
     }
 
-    /// The voters of the election in which a member is a candidate, and whether each has granted its vote.
+    /// The voters of the election in which a member is a candidate, and whether each has granted
+    /// its vote.
     fn votes(&self, _id: NodeId) -> Vec<(NodeId, bool)> {
         Vec::new()
     }

@@ -1,5 +1,5 @@
-//! Otterkeeper's simulator: whole clusters in virtual time, the scripts that they play, and the playback of recordings
-//! from real servers. Start at [`sim::Sim`].
+//! Otterkeeper's simulator: whole clusters in virtual time, the scripts that they play, and the
+//! playback of recordings from real servers. Start at [`sim::Sim`].
 //!
 //! The modules of `otterkeeper-node` are re-exported under the same paths.
 
@@ -12,8 +12,8 @@ pub use otterkeeper_node::{
     base, client, config, flight, flow, members, node, raft, recipe, request, service, trace, wire,
 };
 
-// The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
-// in `tests/repo/tidy/layers.rs`.
+// The layers, lowest first: a module imports only from layers listed before it. The exact rule is
+// the table in `tests/repo/tidy/layers.rs`.
 
 // Whole clusters in virtual time.
 pub mod sim;

@@ -1,12 +1,12 @@
-//! A whole cluster in virtual time: nodes, links, disks, clients, faults, and the checks on all of them. The
-//! page, the tests and `otterkeeper sim` run this cluster.
+//! A whole cluster in virtual time: nodes, links, disks, clients, faults, and the checks on all of
+//! them. The page, the tests and `otterkeeper sim` run this cluster.
 //!
 //! A run is a configuration, a seed and a list of interventions with their moments. These three
 //! give the same digests on every target. The simulator calls a node through `handle`, `read` and
 //! `view` alone, as a server does.
 //!
-//! Time jumps from event to event: the next message that arrives, the next disk that reports, the next
-//! deadline of a node or a client, the next fault.
+//! Time jumps from event to event: the next message that arrives, the next disk that reports, the
+//! next deadline of a node or a client, the next fault.
 
 mod act;
 mod cow_vec;
@@ -78,8 +78,8 @@ const LOG: usize = 65_536;
 /// Number of the first client of the workload.
 const FIRST_WORKER: u32 = 1_000;
 
-/// A simulated cluster. Clones share whatever grows with the run, so a clone for each moment of a time line
-/// is cheap.
+/// A simulated cluster. Clones share whatever grows with the run, so a clone for each moment of a
+/// time line is cheap.
 #[derive(Clone)]
 pub struct Sim {
     config: SimSettings,
@@ -109,11 +109,13 @@ pub struct Sim {
     interventions: CowVec<TimedAction>,
     trace: CowVec<TraceStep>,
     violations: Vec<Counterexample>,
-    /// What is judged of the clients' calls. The next search is due when this many calls wait for one.
+    /// What is judged of the clients' calls. The next search is due when this many calls wait for
+    /// one.
     judge: Arc<Judge>,
     judge_at: u64,
     out: Vec<NodeOutput>,
-    /// If present, messages and outputs for clients are left here, for a driver that models sockets itself.
+    /// If present, messages and outputs for clients are left here, for a driver that models sockets
+    /// itself.
     diverted: Option<Vec<NodeOutput>>,
     /// What has arrived for clients that run outside of the simulator.
     for_guests: Vec<PacketBody>,
@@ -237,8 +239,8 @@ impl Sim {
         self.events
     }
 
-    /// A hash of all nodes, disks, clients and messages under way. Two runs with equal digests are the same
-    /// run.
+    /// A hash of all nodes, disks, clients and messages under way. Two runs with equal digests are
+    /// the same run.
     #[must_use]
     pub fn digest(&self) -> u64 {
         let mut hash = mix(mix(self.seed, self.now.0), self.events);
@@ -292,8 +294,8 @@ impl Sim {
         self.settle();
     }
 
-    /// Executes all events due at or before `until`, but at most `max_events`, and returns their number.
-    /// Afterwards `now()` is `until`, unless `max_events` ended the run.
+    /// Executes all events due at or before `until`, but at most `max_events`, and returns their
+    /// number. Afterwards `now()` is `until`, unless `max_events` ended the run.
     pub fn run_until(&mut self, until: Time, max_events: u64) -> u64 {
         let mut events = 0;
         while events < max_events {
@@ -307,8 +309,9 @@ impl Sim {
         events
     }
 
-    /// Goes to a recorded moment: executes events until there were `events` of them, then lets time pass to
-    /// `now`. A recorded intervention that is applied there meets the same state as the first time.
+    /// Goes to a recorded moment: executes events until there were `events` of them, then lets time
+    /// pass to `now`. A recorded intervention that is applied there meets the same state as the
+    /// first time.
     pub fn run_to(&mut self, events: u64, now: Time) {
         while self.events < events && self.step_event() {}
         let now = self.next_event().map_or(now, |next| now.min(next));
@@ -414,8 +417,8 @@ impl Sim {
             .flat_map(Client::history)
     }
 
-    /// The fencing tokens that a client's recipes hold, as far as the client knows, with the paths of their
-    /// locks.
+    /// The fencing tokens that a client's recipes hold, as far as the client knows, with the paths
+    /// of their locks.
     pub fn tokens(&self, client: ClientId) -> impl Iterator<Item = (&str, Index)> {
         self.clients
             .get(&client)
@@ -459,14 +462,14 @@ impl Sim {
         client.into_iter().flat_map(Client::watches)
     }
 
-    /// The stores that locks protect, by the paths of the locks. A store lies outside of the cluster, and
-    /// clients write to it when they believe that they hold the lock.
+    /// The stores that locks protect, by the paths of the locks. A store lies outside of the
+    /// cluster, and clients write to it when they believe that they hold the lock.
     pub fn stores(&self) -> impl Iterator<Item = (&str, &Store)> {
         self.stores.iter().map(|(path, store)| (&**path, store))
     }
 
-    /// Takes the events since the last call, in order, and at most the last 65,536. Empty unless `config.log`
-    /// is on.
+    /// Takes the events since the last call, in order, and at most the last 65,536. Empty unless
+    /// `config.log` is on.
     pub fn take_events(&mut self) -> Vec<SimEvent> {
         self.log.drain(..).collect()
     }
@@ -489,8 +492,8 @@ impl Sim {
         !self.violations.is_empty()
     }
 
-    /// The number of facts about clients that were dropped because a limit was reached. A contradiction to
-    /// such a fact goes unnoticed; seeds of the usual length drop none.
+    /// The number of facts about clients that were dropped because a limit was reached. A
+    /// contradiction to such a fact goes unnoticed; seeds of the usual length drop none.
     #[must_use]
     pub fn forgotten(&self) -> u64 {
         self.oracle.forgotten()

@@ -62,7 +62,8 @@ pub struct Sessions {
     pub next: Option<String>,
     /// The members whose clients could not be listed.
     pub missing: Vec<u64>,
-    /// With `plain`: the members that are connected to another member only because it has `--allow-plain members`.
+    /// With `plain`: the members that are connected to another member only because it has
+    /// `--allow-plain members`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plain_members: Option<Vec<u64>>,
 }
@@ -75,7 +76,8 @@ pub struct Session {
     pub timeout_ms: u32,
     /// How many ephemeral znodes the session has.
     pub ephemerals: u64,
-    /// The member that serves the client. Absent if the client is disconnected or the member does not answer.
+    /// The member that serves the client. Absent if the client is disconnected or the member does
+    /// not answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<u64>,
     /// IP:PORT of the client.

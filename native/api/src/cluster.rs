@@ -133,7 +133,8 @@ pub struct Report {
     /// The index of the last entry in the latest snapshot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Decimal>,
-    /// The checksum of the state at `applied`. Members with the same `applied` have the same checksum.
+    /// The checksum of the state at `applied`. Members with the same `applied` have the same
+    /// checksum.
     pub digest: String,
     pub znodes: u64,
     pub data_bytes: u64,

@@ -1,4 +1,5 @@
-//! `/api/v1/dev`: the controls of `otterkeeper dev`. Only its supervisor serves them, so the description leaves them out.
+//! `/api/v1/dev`: the controls of `otterkeeper dev`. Only its supervisor serves them, so the
+//! description leaves them out.
 
 use core::fmt;
 

@@ -1,9 +1,11 @@
 //! The JSON of Otterkeeper's HTTP API, shared by the server, the command line and the page.
 //!
-//! Replies can be read from older and newer servers: a missing field gets its default, an unknown field is ignored, and
-//! an unknown name becomes `Unknown`. Requests are strict, so that a misspelt parameter is noticed.
+//! Replies can be read from older and newer servers: a missing field gets its default, an unknown
+//! field is ignored, and an unknown name becomes `Unknown`. Requests are strict, so that a misspelt
+//! parameter is noticed.
 //!
-//! With the feature `openapi`, the doc comments of the types become the texts of the OpenAPI description.
+//! With the feature `openapi`, the doc comments of the types become the texts of the OpenAPI
+//! description.
 //!
 //! The JSON is stable, but these Rust types are not: they gain fields whenever the JSON does.
 

@@ -4,7 +4,8 @@ use core::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Defines an enum that JSON carries as a string. Reading it by hand takes much less code in the page than a derive.
+/// Defines an enum that JSON carries as a string. Reading it by hand takes much less code in the
+/// page than a derive.
 macro_rules! names {
     (#[doc = $doc:literal] $name:ident { $($variant:ident = $text:literal,)* }) => {
         #[doc = $doc]

@@ -1,4 +1,5 @@
-//! The OpenAPI description of `/api/v1`. The operations are listed here, and their schemas are generated from the types.
+//! The OpenAPI description of `/api/v1`. The operations are listed here, and their schemas are
+//! generated from the types.
 
 mod builder;
 

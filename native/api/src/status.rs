@@ -110,7 +110,8 @@ pub struct Status {
     pub requires_login: Option<bool>,
     /// Whether free disk space is below the `disk-reserve-bytes` setting.
     pub disk_nearly_full: bool,
-    /// Whether clients may only read and delete, because the disks of too many members are nearly full.
+    /// Whether clients may only read and delete, because the disks of too many members are nearly
+    /// full.
     pub only_deletes: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory: Option<Memory>,

@@ -44,7 +44,7 @@ pub struct Switch {
     /// ZooKeeper's last zxid.
     pub zxid: Decimal,
     pub znodes: u64,
-    /// Milliseconds from when a client port of ZooKeeper was last seen open until the cluster accepted writes.
-    /// Null if this process never saw one open.
+    /// Milliseconds from when a client port of ZooKeeper was last seen open until the cluster
+    /// accepted writes. Null if this process never saw one open.
     pub gap_ms: Option<u64>,
 }

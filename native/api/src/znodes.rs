@@ -1,7 +1,7 @@
 //! `/api/v1/znodes` and `/api/v1/export`.
 //!
-//! The server writes these replies with the WebSocket's encoder, `otterkeeper_core::wire::json`, so that the two cannot
-//! differ. The types here are for readers and for the description.
+//! The server writes these replies with the WebSocket's encoder, `otterkeeper_core::wire::json`, so
+//! that the two cannot differ. The types here are for readers and for the description.
 
 use serde::{Deserialize, Serialize};
 

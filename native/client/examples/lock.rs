@@ -1,5 +1,5 @@
-//! Acquires a lock, works for five seconds, and releases the lock. Start it twice to see the second one wait:
-//! `cargo run -p otterkeeper-client --example lock -- 127.0.0.1:8080`
+//! Acquires a lock, works for five seconds, and releases the lock. Start it twice to see the second
+//! one wait: `cargo run -p otterkeeper-client --example lock -- 127.0.0.1:8080`
 
 use core::time::Duration;
 

@@ -1,7 +1,8 @@
 //! A sharded service. Each member registers, and the leader spreads 64 shards over all of them. A
 //! member works on its shards while it has one of three permits, and numbers its batches with
 //! unique IDs. Start it several times, and stop or freeze some of the processes:
-//! `cargo run -p otterkeeper-client --example shards -- 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082`
+//! `cargo run -p otterkeeper-client --example shards --
+//! 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082`
 
 use core::time::Duration;
 

@@ -1,6 +1,7 @@
-//! Creates a znode and prints its changes and the events of the session. Change the znode meanwhile with
-//! `otterkeeper set /example news`, or stop the server and start it again.
-//! `cargo run -p otterkeeper-client --example watch -- 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082`
+//! Creates a znode and prints its changes and the events of the session. Change the znode meanwhile
+//! with `otterkeeper set /example news`, or stop the server and start it again.
+//! `cargo run -p otterkeeper-client --example watch --
+//! 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082`
 
 use otterkeeper_client::{
     Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, SessionEvent,
@@ -24,7 +25,8 @@ async fn main() -> Result<(), ClientError> {
     show(&client).await?;
     while let Some(event) = events.next_event().await {
         match event {
-            // A one-shot watch has fired, or is gone with the old session. `show` registers the next one.
+            // A one-shot watch has fired, or is gone with the old session. `show` registers the
+            // next one.
             SessionEvent::Watch(_) | SessionEvent::Connected { resumed: false, .. } => {
                 show(&client).await?;
             }

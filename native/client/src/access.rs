@@ -7,7 +7,8 @@ use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED};
 
 impl Client {
-    /// Authenticates with the `digest` scheme. The client resends the credentials after each reconnect.
+    /// Authenticates with the `digest` scheme. The client resends the credentials after each
+    /// reconnect.
     ///
     /// ```no_run
     /// use otterkeeper_client::{Acl, Client, ClientError, CreateMode};
@@ -42,7 +43,8 @@ impl Client {
         }
     }
 
-    /// Replaces a znode's ACL if its ACL version ([`Stat::aversion`]) matches `version`. `None` matches any version.
+    /// Replaces a znode's ACL if its ACL version ([`Stat::aversion`]) matches `version`. `None`
+    /// matches any version.
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.

@@ -41,13 +41,13 @@ fn why_silent(request: &Request) -> &'static str {
 /// Reads without a watch are linearizable: they reflect every write that any client completed
 /// before the call. [`Client::local`] trades that for speed.
 ///
-/// Clones share the session. It stays open until you call [`Client::close`]; if all handles are dropped instead, it
-/// expires after the session timeout. So close it before `main` returns: a guard that is dropped
-/// at that point has no time to send its release.
+/// Clones share the session. It stays open until you call [`Client::close`]; if all handles are
+/// dropped instead, it expires after the session timeout. So close it before `main` returns: a
+/// guard that is dropped at that point has no time to send its release.
 #[derive(Clone, Debug)]
 pub struct Client {
-    /// Orders for the task. The channel has no limit of its own: each order belongs to a future or a guard of the
-    /// program, and the task takes orders without waiting.
+    /// Orders for the task. The channel has no limit of its own: each order belongs to a future or
+    /// a guard of the program, and the task takes orders without waiting.
     orders: mpsc::UnboundedSender<Order>,
     attachment: Arc<Mutex<Attachment>>,
     servers: Arc<[String]>,
@@ -63,9 +63,9 @@ impl Client {
     /// Connects to the cluster and opens a session.
     ///
     /// # Errors
-    /// Fails immediately if every server is unreachable or rejects the client, for example because it requires TLS, has
-    /// reached its connection limit, has a full disk or is part of a mirror. Otherwise fails if no server has a leader
-    /// within [`ConnectOptions::connect_timeout`].
+    /// Fails immediately if every server is unreachable or rejects the client, for example because
+    /// it requires TLS, has reached its connection limit, has a full disk or is part of a mirror.
+    /// Otherwise fails if no server has a leader within [`ConnectOptions::connect_timeout`].
     pub async fn connect(options: ConnectOptions) -> Result<Self, ClientError> {
         if options.servers.is_empty() {
             return Err(ClientError::Unreachable(Vec::new()));
@@ -134,9 +134,9 @@ impl Client {
         self.attachment().session
     }
 
-    /// Returns the server's human-readable explanation of this session's most recently rejected request, if it failed
-    /// with `error`. For example, `QuotaExceeded` can mean a hard quota, a full disk, or too many watches or ephemeral
-    /// znodes.
+    /// Returns the server's human-readable explanation of this session's most recently rejected
+    /// request, if it failed with `error`. For example, `QuotaExceeded` can mean a hard quota, a
+    /// full disk, or too many watches or ephemeral znodes.
     ///
     /// Returns `None` if the error has only one possible cause.
     #[must_use]
@@ -145,7 +145,8 @@ impl Client {
         (refused == error).then_some(cause)
     }
 
-    /// Returns the server's human-readable explanation of why it closed or rejected the most recent connection.
+    /// Returns the server's human-readable explanation of why it closed or rejected the most recent
+    /// connection.
     #[must_use]
     pub fn disconnect_cause(&self) -> Option<String> {
         self.attachment().disconnect.clone()
@@ -196,13 +197,14 @@ impl Client {
     /// Sends a raw request and waits for the reply, which may contain a server error.
     ///
     /// Any number of calls may run at once: they are sent in order, as earlier ones are answered.
-    /// If the connection is lost, the request is retried on the next one. The servers apply a retried write only once.
+    /// If the connection is lost, the request is retried on the next one. The servers apply a
+    /// retried write only once.
     ///
     /// If the future is dropped, a write may still be applied. Other requests are not affected.
     ///
     /// # Errors
-    /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends first, or if the
-    /// client is closed.
+    /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends
+    /// first, or if the client is closed.
     pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
         if matches!(request, Request::Auth { .. }) {
             self.attachment().protection.authenticate();
@@ -277,8 +279,8 @@ impl Client {
         self.read_data(path, false).await
     }
 
-    /// Returns a znode's data and [`Stat`], and sets a one-shot watch that fires when the data changes or the znode is
-    /// deleted.
+    /// Returns a znode's data and [`Stat`], and sets a one-shot watch that fires when the data
+    /// changes or the znode is deleted.
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply. In that case, no watch is set.
@@ -297,7 +299,8 @@ impl Client {
         data_of(self.ask(path, Request::Latest(read)).await?)
     }
 
-    /// Waits until this session's server has applied all earlier writes, so that subsequent reads reflect them.
+    /// Waits until this session's server has applied all earlier writes, so that subsequent reads
+    /// reflect them.
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.
@@ -322,8 +325,8 @@ impl Client {
         self.read_stat(path, false).await
     }
 
-    /// Like [`Client::exists`], but also sets a one-shot watch that fires when the znode is created, changed or
-    /// deleted.
+    /// Like [`Client::exists`], but also sets a one-shot watch that fires when the znode is
+    /// created, changed or deleted.
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.
@@ -353,8 +356,8 @@ impl Client {
         self.read_children(path, false).await
     }
 
-    /// Returns the names of a znode's children, and sets a one-shot watch that fires when a child is created or
-    /// deleted, or when the znode itself is deleted.
+    /// Returns the names of a znode's children, and sets a one-shot watch that fires when a child
+    /// is created or deleted, or when the znode itself is deleted.
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply. In that case, no watch is set.
@@ -400,8 +403,8 @@ impl Client {
     /// The client restores the watch after each reconnect, also in a new session. The server then
     /// replays the events that it missed, or the client reports [`SessionEvent::WatchOverflow`].
     ///
-    /// If `since` is set, the server first replays the events after that zxid. Returns `false` if the server's history
-    /// does not go back that far.
+    /// If `since` is set, the server first replays the events after that zxid. Returns `false` if
+    /// the server's history does not go back that far.
     ///
     /// [`SessionEvent::WatchOverflow`]: crate::SessionEvent::WatchOverflow
     ///
@@ -450,7 +453,8 @@ impl Client {
         self.change(delete).await.map(|_| ())
     }
 
-    /// Closes the session and deletes its ephemeral znodes. All clones of this handle are closed too.
+    /// Closes the session and deletes its ephemeral znodes. All clones of this handle are closed
+    /// too.
     ///
     /// If no server replies within three seconds, the session is left to expire.
     pub async fn close(self) {
@@ -466,8 +470,8 @@ fn data_of(response: Response) -> Result<(Bytes, Stat), ClientError> {
     }
 }
 
-/// Waits until the task has opened a session. Gives up when each server has proved unreachable, or when the
-/// reachable ones have had time for an election.
+/// Waits until the task has opened a session. Gives up when each server has proved unreachable, or
+/// when the reachable ones have had time for an election.
 async fn first_session(
     servers: &[String],
     mut tried: mpsc::UnboundedReceiver<Trial>,

@@ -77,14 +77,16 @@ impl Tls {
         Self::default()
     }
 
-    /// Verifies servers against the CA certificates in this PEM file instead of the system's trust store.
+    /// Verifies servers against the CA certificates in this PEM file instead of the system's trust
+    /// store.
     #[must_use]
     pub fn authorities(mut self, file: impl Into<PathBuf>) -> Self {
         self.authorities = Some(file.into());
         self
     }
 
-    /// Presents a client certificate. `chain` and `key` are PEM files with the certificate chain and its private key.
+    /// Presents a client certificate. `chain` and `key` are PEM files with the certificate chain
+    /// and its private key.
     #[must_use]
     pub fn certificate(mut self, chain: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
         self.certificate = Some((chain.into(), key.into()));
@@ -95,7 +97,8 @@ impl Tls {
 /// Connects to a server, given as `HOST:PORT`.
 ///
 /// # Errors
-/// If there is no connection, or the server and this client do not accept each other's certificates.
+/// If there is no connection, or the server and this client do not accept each other's
+/// certificates.
 pub async fn dial(server: &str, tls: Option<&Tls>) -> io::Result<MaybeTlsStream<TcpStream>> {
     let stream = resolver::connect_tcp(server).await?;
     stream.set_nodelay(true)?;

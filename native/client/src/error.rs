@@ -20,14 +20,15 @@ pub enum ClientError {
     Leaderless(Vec<String>),
     /// The client is closed, or could not read a reply.
     Closed(&'static str),
-    /// The session ended or the request timed out before a reply arrived. A write may have been applied.
+    /// The session ended or the request timed out before a reply arrived. A write may have been
+    /// applied.
     OutcomeUnknown(&'static str),
     /// The session expired before the request was sent. Nothing was changed.
     SessionExpired,
     /// The request timed out before it was sent. Nothing was changed.
     NotSent,
-    /// The server returned this error for the znode at this path. If the error has several possible causes,
-    /// [`Client::cause`](crate::Client::cause) returns the one that applies.
+    /// The server returned this error for the znode at this path. If the error has several possible
+    /// causes, [`Client::cause`](crate::Client::cause) returns the one that applies.
     Refused(Error, String),
 }
 
@@ -41,7 +42,8 @@ pub enum ErrorKind<'a> {
     Leaderless,
     /// The client is closed, or could not read a reply.
     Closed,
-    /// The session ended or the request timed out before a reply arrived. A write may have been applied.
+    /// The session ended or the request timed out before a reply arrived. A write may have been
+    /// applied.
     OutcomeUnknown,
     /// The session expired before the request was sent. Nothing was changed.
     SessionExpired,
@@ -180,8 +182,8 @@ pub fn why(reason: Option<CloseReason>) -> &'static str {
     }
 }
 
-/// The path of the znode that an error of this operation is about. The parent decides whether a znode may be
-/// created or deleted.
+/// The path of the znode that an error of this operation is about. The parent decides whether a
+/// znode may be created or deleted.
 #[must_use]
 pub fn culprit(error: Error, op: &Op) -> &str {
     match (op, error) {

@@ -25,7 +25,8 @@ pub enum SessionEvent {
         server: String,
         /// The session ID.
         session: SessionId,
-        /// Whether an existing session was resumed. A new one has no one-shot watches or ephemeral znodes.
+        /// Whether an existing session was resumed. A new one has no one-shot watches or ephemeral
+        /// znodes.
         resumed: bool,
     },
     /// The connection was lost, and the client is trying to reconnect.
@@ -57,9 +58,11 @@ pub enum SessionEvent {
     },
 }
 
-/// A subscription to session and watch events, returned by [`Client::events`](crate::Client::events).
+/// A subscription to session and watch events, returned by
+/// [`Client::events`](crate::Client::events).
 ///
-/// If the client is connected, the first event is [`SessionEvent::Connected`]. This type also implements `Stream`.
+/// If the client is connected, the first event is [`SessionEvent::Connected`]. This type also
+/// implements `Stream`.
 ///
 /// Events are buffered without limit, so drop the subscription when you stop reading from it.
 #[derive(Debug)]

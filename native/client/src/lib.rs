@@ -1,5 +1,6 @@
-//! An async client for Otterkeeper. It provides znodes and watches, and recipes built on them: locks, leader election,
-//! semaphores, queues, group membership, service discovery, shared settings and tree caches.
+//! An async client for Otterkeeper. It provides znodes and watches, and recipes built on them:
+//! locks, leader election, semaphores, queues, group membership, service discovery, shared settings
+//! and tree caches.
 //!
 //! ```no_run
 //! use otterkeeper_client::{Client, ClientError, ConnectOptions, CreateMode};
@@ -30,8 +31,8 @@
 //! | settings | [`Client::settings`], [`Client::get_settings`], [`Client::update_settings`] |
 //! | subtrees | [`Client::ensure_path`], [`Client::delete_tree`] |
 //!
-//! Settings are updated atomically, so a reader never sees a partial update. Service discovery maps a path to the
-//! current addresses of a service's instances.
+//! Settings are updated atomically, so a reader never sees a partial update. Service discovery maps
+//! a path to the current addresses of a service's instances.
 //!
 //! ```no_run
 //! use otterkeeper_client::{Client, ClientError, ServiceEvent, Update, Written};
@@ -59,13 +60,15 @@
 //! # }
 //! ```
 //!
-//! A [`Client`] is a handle to a session, and its clones share that session. A background task keeps the session alive
-//! and reconnects to another server if the connection is lost. It then resends the requests that were in flight; the
-//! servers apply a retried write only once. If the session ends first, or no server replies, the outcome of a write is
-//! unknown ([`ErrorKind::OutcomeUnknown`]).
+//! A [`Client`] is a handle to a session, and its clones share that session. A background task
+//! keeps the session alive and reconnects to another server if the connection is lost. It then
+//! resends the requests that were in flight; the servers apply a retried write only once. If the
+//! session ends first, or no server replies, the outcome of a write is unknown
+//! ([`ErrorKind::OutcomeUnknown`]).
 //!
-//! Use [`Client::events`] to receive session and watch events, and [`Client::start`] to run any recipe in [`recipe`].
-//! With the feature `tracing`, the client also records connects, disconnects, expiries and overflows.
+//! Use [`Client::events`] to receive session and watch events, and [`Client::start`] to run any
+//! recipe in [`recipe`]. With the feature `tracing`, the client also records connects, disconnects,
+//! expiries and overflows.
 
 // These macros panic if the stream is closed or full.
 #![deny(clippy::print_stdout, clippy::print_stderr)]

@@ -1,5 +1,5 @@
-//! One WebSocket connection to a server: binary frames in both directions, carried by a task of its own. Knows
-//! nothing of sessions.
+//! One WebSocket connection to a server: binary frames in both directions, carried by a task of its
+//! own. Knows nothing of sessions.
 
 use core::time::Duration;
 
@@ -76,7 +76,8 @@ impl Link {
         &self.server
     }
 
-    /// Sends a request as soon as the connection is open. If the connection ends before, its end is an arrival.
+    /// Sends a request as soon as the connection is open. If the connection ends before, its end is
+    /// an arrival.
     pub(crate) fn send(&self, tag: u64, request: Request) {
         let frame = encode_client(&ClientFrame { id: tag, request });
         let _ = self.frames.send(Message::Binary(frame));

@@ -15,8 +15,9 @@ use crate::transaction::Transaction;
 
 /// A held lock, which is released when the guard is dropped.
 ///
-/// The session can expire, so the lock can be lost while the guard still exists. Stop work when [`LockGuard::lost`]
-/// completes, and include the fencing token in every write to the protected resource.
+/// The session can expire, so the lock can be lost while the guard still exists. Stop work when
+/// [`LockGuard::lost`] completes, and include the fencing token in every write to the protected
+/// resource.
 #[derive(Debug)]
 #[must_use = "the lock is released when the guard is dropped"]
 pub struct LockGuard {
@@ -90,8 +91,8 @@ impl LockOptions {
 impl Client {
     /// Acquires an exclusive lock, waiting until it is available.
     ///
-    /// `name` is stored in the lock's znode so that operators can identify the program. Dropping the future, for
-    /// example through `tokio::time::timeout`, cancels the attempt.
+    /// `name` is stored in the lock's znode so that operators can identify the program. Dropping
+    /// the future, for example through `tokio::time::timeout`, cancels the attempt.
     ///
     /// ```no_run
     /// use otterkeeper_client::{Client, ClientError};
@@ -116,7 +117,8 @@ impl Client {
         self.lock_with(path, LockOptions::new(name)).await
     }
 
-    /// Like [`Client::lock`], but acquires a shared lock, which other readers can hold at the same time.
+    /// Like [`Client::lock`], but acquires a shared lock, which other readers can hold at the same
+    /// time.
     ///
     /// # Errors
     /// See [`Client::lock`].
@@ -233,14 +235,15 @@ impl LockGuard {
 
     /// Returns the fencing token.
     ///
-    /// Each later holder gets a higher token. A resource can therefore fence off former holders by rejecting any token
-    /// lower than the highest it has seen.
+    /// Each later holder gets a higher token. A resource can therefore fence off former holders by
+    /// rejecting any token lower than the highest it has seen.
     #[must_use]
     pub const fn token(&self) -> u64 {
         self.token.0
     }
 
-    /// Waits for the next lock event: `Suspended`, `Resumed` or `Lost`. Returns `None` once the client is closed.
+    /// Waits for the next lock event: `Suspended`, `Resumed` or `Lost`. Returns `None` once the
+    /// client is closed.
     ///
     /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<LockEvent> {
@@ -253,8 +256,8 @@ impl LockGuard {
         event
     }
 
-    /// Completes when the lock can no longer be relied on, because the session may have expired, has expired or was
-    /// closed, or because another client deleted the holder's znode.
+    /// Completes when the lock can no longer be relied on, because the session may have expired,
+    /// has expired or was closed, or because another client deleted the holder's znode.
     ///
     /// It reads the clock whenever it is polled, so put it first in a `biased` select.
     pub async fn lost(&mut self) {

@@ -35,22 +35,24 @@ impl ConnectOptions {
         }
     }
 
-    /// Sets the session timeout, which the server clamps to its own limits. The default is 10 seconds.
+    /// Sets the session timeout, which the server clamps to its own limits. The default is 10
+    /// seconds.
     #[must_use]
     pub fn session_timeout(mut self, timeout: Duration) -> Self {
         self.timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         self
     }
 
-    /// Sets how long [`Client::connect`](crate::Client::connect) waits for a reachable server to have a leader. The
-    /// default is 8 seconds.
+    /// Sets how long [`Client::connect`](crate::Client::connect) waits for a reachable server to
+    /// have a leader. The default is 8 seconds.
     #[must_use]
     pub const fn connect_timeout(mut self, timeout: Duration) -> Self {
         self.connect_timeout = timeout;
         self
     }
 
-    /// Sets how long a request waits for its reply, including retries on other connections. The default is 15 seconds.
+    /// Sets how long a request waits for its reply, including retries on other connections. The
+    /// default is 15 seconds.
     ///
     /// Recipes such as locks wait indefinitely; wrap them in `tokio::time::timeout` to set a limit.
     #[must_use]
@@ -59,8 +61,8 @@ impl ConnectOptions {
         self
     }
 
-    /// Sets whether to try the servers in random order, which spreads clients across them. The default is `true`. If
-    /// `false`, the client always starts with the first server.
+    /// Sets whether to try the servers in random order, which spreads clients across them. The
+    /// default is `true`. If `false`, the client always starts with the first server.
     #[must_use]
     pub const fn shuffle(mut self, shuffle: bool) -> Self {
         self.shuffle = shuffle;
@@ -87,8 +89,9 @@ impl ConnectOptions {
         self
     }
 
-    /// Sets whether the client may connect to a server that has no leader and runs with `--read-only-mode`. Such a
-    /// server serves possibly stale reads and rejects all other requests. The default is `false`.
+    /// Sets whether the client may connect to a server that has no leader and runs with
+    /// `--read-only-mode`. Such a server serves possibly stale reads and rejects all other
+    /// requests. The default is `false`.
     #[must_use]
     pub const fn read_only(mut self, read_only: bool) -> Self {
         self.read_only = read_only;

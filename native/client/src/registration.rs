@@ -59,7 +59,8 @@ impl State {
 }
 
 impl Client {
-    /// Registers `address` as an instance of the service at `path`. Dropping the future cancels the registration.
+    /// Registers `address` as an instance of the service at `path`. Dropping the future cancels the
+    /// registration.
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed.

@@ -13,18 +13,20 @@ use crate::lease::Lease;
 use crate::mailbox;
 use crate::task::{Asker, Order, created_ephemeral, discard, next_id, seed};
 
-/// A recipe running on a session. It makes progress only while [`Running::next_event`] is being awaited.
+/// A recipe running on a session. It makes progress only while [`Running::next_event`] is being
+/// awaited.
 ///
-/// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode. Its
-/// persistent watch ends, unless another user shares it. Anything that it
-/// already holds stays held until the session ends. [`Client::lock`], [`Client::elect`],
-/// [`Client::join`] and [`Client::take`] return guards that release when they are dropped.
+/// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode.
+/// Its persistent watch ends, unless another user shares it. Anything that it already holds stays
+/// held until the session ends. [`Client::lock`], [`Client::elect`], [`Client::join`] and
+/// [`Client::take`] return guards that release when they are dropped.
 #[derive(Debug)]
 pub struct Running<R: Recipe> {
     runner: Runner<R>,
     id: u64,
     pub(crate) client: Client,
-    /// The outcomes of the recipe's requests, in order with the events of its paths and the session.
+    /// The outcomes of the recipe's requests, in order with the events of its paths and the
+    /// session.
     events: mailbox::Receiver,
     /// The recipe's events that were not returned yet.
     ready: VecDeque<R::Event>,

@@ -44,8 +44,8 @@ impl Client {
 
     /// Updates several settings atomically. Keys whose value is `None` are deleted.
     ///
-    /// If the update specifies a version that does not match the current one, nothing is changed and the result is
-    /// [`Written::Outdated`].
+    /// If the update specifies a version that does not match the current one, nothing is changed
+    /// and the result is [`Written::Outdated`].
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed. If the znode at `path` holds
@@ -72,8 +72,8 @@ impl Client {
 impl SettingsReader {
     /// Returns a consistent snapshot of the settings.
     ///
-    /// The first call returns the current settings; later calls wait for a change. Changes in quick succession may be
-    /// coalesced.
+    /// The first call returns the current settings; later calls wait for a change. Changes in quick
+    /// succession may be coalesced.
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed.

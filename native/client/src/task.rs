@@ -1,5 +1,5 @@
-//! The task that drives the client of the core: it has the clock and the connection, and hands out events and
-//! outcomes.
+//! The task that drives the client of the core: it has the clock and the connection, and hands out
+//! events and outcomes.
 
 use core::hash::BuildHasher;
 use core::sync::atomic::{AtomicU64, Ordering};
@@ -26,8 +26,8 @@ use crate::mailbox;
 use crate::platform::steady_time;
 use crate::queue::registry::Queues;
 
-/// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least this often, and learns
-/// soon afterwards that its session is over.
+/// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least
+/// this often, and learns soon afterwards that its session is over.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 /// Frames that a connection may read ahead of the task.
@@ -148,8 +148,8 @@ impl Task {
         }
     }
 
-    /// Runs until the session is closed or all handles are dropped. Then the channels close, which tells the
-    /// waiting handles.
+    /// Runs until the session is closed or all handles are dropped. Then the channels close, which
+    /// tells the waiting handles.
     pub(crate) async fn run(mut self) {
         while !self.core.is_gone() {
             let deadline = self.core.deadline();
@@ -254,7 +254,8 @@ impl Task {
     }
 
     fn arrived(&mut self, link: u64, arrival: Arrival) {
-        // The core ignores earlier connections, and their causes must not be taken for the present one's.
+        // The core ignores earlier connections, and their causes must not be taken for the present
+        // one's.
         if self
             .link
             .as_ref()
@@ -294,7 +295,8 @@ impl Task {
         self.input(input);
     }
 
-    /// Keeps the cause of an error. The same error without a cause, as within a multi, makes an earlier cause obsolete.
+    /// Keeps the cause of an error. The same error without a cause, as within a multi, makes an
+    /// earlier cause obsolete.
     fn note_refusal(&self, reply: &Reply, cause: Option<String>) {
         let results = match &reply.result {
             Ok(Response::Multi(results)) => results,
@@ -495,7 +497,8 @@ pub(crate) fn next_id() -> u64 {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
-/// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too long.
+/// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too
+/// long.
 async fn wait(left: Option<u64>) {
     match left {
         Some(left) => sleep(Duration::from_micros(left).min(LONGEST_WAIT)).await,
@@ -503,8 +506,8 @@ async fn wait(left: Option<u64>) {
     }
 }
 
-/// 64 random bits. The standard library keys its hash tables with the system's entropy, and each call gets other
-/// keys.
+/// 64 random bits. The standard library keys its hash tables with the system's entropy, and each
+/// call gets other keys.
 pub(crate) fn seed() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }

@@ -62,8 +62,8 @@ impl Transaction<'_> {
         self.with(Op::delete(path, version.unwrap_or(-1)))
     }
 
-    /// Makes the transaction fail unless the znode exists and its version matches `version`. `None` matches any
-    /// version.
+    /// Makes the transaction fail unless the znode exists and its version matches `version`. `None`
+    /// matches any version.
     pub fn check(self, path: &str, version: Option<i32>) -> Self {
         self.with(Op::Check {
             path: path.into(),
@@ -80,8 +80,8 @@ impl Transaction<'_> {
     /// Commits the transaction and returns the result of each operation.
     ///
     /// # Errors
-    /// If an operation fails, returns its error and path, and nothing is changed. Also fails if the server does not
-    /// reply.
+    /// If an operation fails, returns its error and path, and nothing is changed. Also fails if the
+    /// server does not reply.
     pub async fn commit(self) -> Result<Vec<Response>, ClientError> {
         let reply = self.client.call(Request::Multi(self.ops.clone())).await?;
         let results = match reply.result {

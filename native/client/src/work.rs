@@ -118,8 +118,8 @@ impl Client {
     ///
     /// All handlers run in the caller's task, so move blocking work to another thread. Dropping
     /// this future cancels them, and returns their entries to the queue. [`Client::work_until`]
-    /// lets them end instead. Each job runs a clone of `handler`, so let it borrow what is large, or
-    /// share that in an `Arc`.
+    /// lets them end instead. Each job runs a clone of `handler`, so let it borrow what is large,
+    /// or share that in an `Arc`.
     ///
     /// ```no_run
     /// # use otterkeeper_client::{Client, ClientError, Job, WorkOptions};

@@ -1,4 +1,5 @@
-//! The client against a server of this test, which answers just enough for one lock and then falls silent.
+//! The client against a server of this test, which answers just enough for one lock and then falls
+//! silent.
 
 use core::error::Error as _;
 use core::sync::atomic::{AtomicBool, Ordering};
@@ -117,7 +118,8 @@ async fn a_lock_that_is_no_longer_awaited_leaves_no_znode() {
     };
     let client = Client::connect(ConnectOptions::new([start(server).await]));
     let client = client.await.expect("the server answers");
-    // The first future is dropped before the reply to the creation, the second one while another client holds the lock.
+    // The first future is dropped before the reply to the creation, the second one while another
+    // client holds the lock.
     for wait in [CREATION / 4, CREATION * 4] {
         let lock = timeout(wait, client.lock("/lock", "test")).await;
         assert!(lock.is_err(), "another client holds the lock");

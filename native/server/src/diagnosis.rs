@@ -1,5 +1,5 @@
-//! What is wrong with a cluster or will be, and what to do. `otterkeeper doctor` applies these rules
-//! to the servers that it reaches, and `/api/v1/doctor` to the members that a server reaches.
+//! What is wrong with a cluster or will be, and what to do. `otterkeeper doctor` applies these
+//! rules to the servers that it reaches, and `/api/v1/doctor` to the members that a server reaches.
 
 pub mod answers;
 pub mod clients;

@@ -136,7 +136,8 @@ impl Launch {
         self
     }
 
-    /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the error of a failed run.
+    /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the
+    /// error of a failed run.
     pub fn run(
         self,
         warnings: &[String],

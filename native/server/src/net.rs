@@ -1,4 +1,5 @@
-//! Connections, whatever they carry: accepting and dialling, TLS, sockets, and the encodings that several protocols share.
+//! Connections, whatever they carry: accepting and dialling, TLS, sockets, and the encodings that
+//! several protocols share.
 
 pub mod accept;
 pub mod http_client;

@@ -1,5 +1,5 @@
-//! The operating system. Where only Linux has a feature, other systems get a substitute. The server is built and tested on
-//! Linux; `cargo xtask test targets` checks that it compiles for macOS.
+//! The operating system. Where only Linux has a feature, other systems get a substitute. The server
+//! is built and tested on Linux; `cargo xtask test targets` checks that it compiles for macOS.
 
 #[cfg(windows)]
 compile_error!(
@@ -29,7 +29,8 @@ use nix::sys::statvfs::statvfs;
 use nix::sys::time::{TimeVal, TimeValLike};
 use nix::unistd::{geteuid, setgid, setuid};
 
-/// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere nothing changes.
+/// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere
+/// nothing changes.
 pub(crate) fn lower_priority() {
     #[cfg(target_os = "linux")]
     let _ = rustix::process::setpriority_process(None, 10);
@@ -52,8 +53,8 @@ impl Owner {
     }
 }
 
-/// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the
-/// server can use the files that it creates there.
+/// Makes a process of root continue as the owner of `path`, or of the nearest directory above it
+/// that exists, so that the server can use the files that it creates there.
 pub fn become_owner_of(path: &Path) -> io::Result<()> {
     let whole = std::path::absolute(path)?;
     let Some(nearest) = whole.ancestors().find_map(|path| path.metadata().ok()) else {

@@ -1,12 +1,13 @@
 //! Connections between members.
 //!
-//! Each pair of members has two WebSocket connections: *control* for votes and heartbeats, *bulk* for entries
-//! and snapshots, so that heartbeats never wait for data. The member with the higher number dials. If it
-//! stays silent, the other one dials: a member that was removed while it was away is dialled by no other and
-//! must learn of its removal.
+//! Each pair of members has two WebSocket connections: *control* for votes and heartbeats, *bulk*
+//! for entries and snapshots, so that heartbeats never wait for data. The member with the higher
+//! number dials. If it stays silent, the other one dials: a member that was removed while it was
+//! away is dialled by no other and must learn of its removal.
 //!
-//! The first frame each way is a handshake. All further frames are messages in the binary encoding of the
-//! core. A full queue drops messages and reports that to the node, which repeats what is needed.
+//! The first frame each way is a handshake. All further frames are messages in the binary encoding
+//! of the core. A full queue drops messages and reports that to the node, which repeats what is
+//! needed.
 //!
 //! `admission` asks the lifecycle whether a peer may connect, and `credentials` tells members from
 //! others, if the settings give them something to prove. `roster` and `addresses` choose whom to

@@ -56,7 +56,8 @@ pub struct Security {
     pub(crate) readable_secrets: Option<String>,
     /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
     pub(crate) zk_tls: Option<PortTls>,
-    /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and `key`.
+    /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and
+    /// `key`.
     pub(crate) zk_key_store: Option<PathBuf>,
     /// Whether the HTTP port serves clients only if they are on this machine.
     pub(crate) local_clients_only: bool,
@@ -146,7 +147,8 @@ impl Secret {
         }
     }
 
-    /// The text, without a byte-order mark and blanks around it. It must not reach a log or an error.
+    /// The text, without a byte-order mark and blanks around it. It must not reach a log or an
+    /// error.
     pub(crate) fn text(&self) -> &str {
         self.0.trim_start_matches('\u{FEFF}').trim()
     }
@@ -218,7 +220,8 @@ impl Security {
         ids
     }
 
-    /// Whether a certificate with this subject is an administrator's. Spaces after commas are ignored.
+    /// Whether a certificate with this subject is an administrator's. Spaces after commas are
+    /// ignored.
     pub(crate) fn is_admin_certificate(&self, subject: &str) -> bool {
         let short = |subject: &str| subject.replace(", ", ",");
         let mut known = self.admin_certificates.iter();

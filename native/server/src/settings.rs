@@ -1,7 +1,8 @@
-//! The settings of a server, from flags, the environment and a TOML file, in that order of precedence.
+//! The settings of a server, from flags, the environment and a TOML file, in that order of
+//! precedence.
 //!
-//! `table` has one entry for each setting. All values are checked before the server touches its data
-//! directory, and every mistake is reported at once.
+//! `table` has one entry for each setting. All values are checked before the server touches its
+//! data directory, and every mistake is reported at once.
 
 mod readable_secrets;
 pub(crate) mod reload;
@@ -205,7 +206,8 @@ pub fn memory_warning(settings: &Settings, tree: &Tree) -> Option<String> {
     budget::excess(given, tree.counted_bytes())
 }
 
-/// Parses a file. The parser's own error is not passed on, because it quotes the line, which may hold a secret.
+/// Parses a file. The parser's own error is not passed on, because it quotes the line, which may
+/// hold a secret.
 fn parse(text: &str) -> anyhow::Result<Settings> {
     let table: toml::Table = toml::from_str(text).map_err(|error| {
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));

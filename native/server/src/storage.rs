@@ -1,4 +1,5 @@
-//! The data directory: the identity of a member, its write-ahead log and its snapshots, and the format of exports.
+//! The data directory: the identity of a member, its write-ahead log and its snapshots, and the
+//! format of exports.
 
 mod bit_flip;
 pub mod export_format;

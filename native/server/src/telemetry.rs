@@ -1,4 +1,5 @@
-//! What a server records about itself: its log, the audit log, counters, timings and the flight recorder.
+//! What a server records about itself: its log, the audit log, counters, timings and the flight
+//! recorder.
 
 pub(crate) mod audit;
 #[cfg_attr(not(feature = "tls"), allow(dead_code))]

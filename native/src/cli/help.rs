@@ -128,7 +128,8 @@ fn with_short_summary(serve: Command) -> Command {
     })
 }
 
-/// Adds the examples to a command and to those below it. `above` is the name of the command that it belongs to.
+/// Adds the examples to a command and to those below it. `above` is the name of the command that it
+/// belongs to.
 fn with_examples(above: &str, command: Command) -> Command {
     let name = format!("{above} {}", command.get_name());
     let name = name.trim_start();

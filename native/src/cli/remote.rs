@@ -1,4 +1,5 @@
-//! What all commands that talk to a cluster share: their options, connecting, and reporting how they ended.
+//! What all commands that talk to a cluster share: their options, connecting, and reporting how
+//! they ended.
 
 pub(crate) mod administrator;
 pub(crate) mod advice;
@@ -53,12 +54,13 @@ pub(crate) struct Remote {
     /// Print replies as JSON, one per line, in the WebSocket API's format.
     #[arg(long)]
     json: bool,
-    /// Print only the contents of each reply as JSON, without the WebSocket API's envelope. Data appears as base64, and
-    /// also as text if it is valid UTF-8.
+    /// Print only the contents of each reply as JSON, without the WebSocket API's envelope. Data
+    /// appears as base64, and also as text if it is valid UTF-8.
     #[arg(short = 'o', long, value_name = "FORMAT", value_parser = ["json"], conflicts_with = "json")]
     format: Option<String>,
-    /// Session timeout, such as 10s. A plain number is in milliseconds. The session expires if the servers do not hear
-    /// from this command for this long. The servers clamp the value to their configured range.
+    /// Session timeout, such as 10s. A plain number is in milliseconds. The session expires if the
+    /// servers do not hear from this command for this long. The servers clamp the value to their
+    /// configured range.
     #[arg(
         long = "session-timeout",
         value_name = "TIME",

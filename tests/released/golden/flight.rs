@@ -1,4 +1,5 @@
-//! A sample of each record and each piece of a flight recording, and how one is written and read alone.
+//! A sample of each record and each piece of a flight recording, and how one is written and read
+//! alone.
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId, Term};

@@ -1,5 +1,5 @@
-//! A sample of each variant of each type that goes over the wire or to disk. A new variant gets its sample
-//! here.
+//! A sample of each variant of each type that goes over the wire or to disk. A new variant gets its
+//! sample here.
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, ReplicaId, SessionId, Term};

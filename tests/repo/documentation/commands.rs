@@ -1,9 +1,11 @@
 //! Runs what the documentation tells its readers to type.
 //!
-//! - Shell blocks run line by line in a scratch folder, against a cluster of the page's own. Addresses on the
-//!   page stand for those of the cluster. Programs of the reader, such as `./backup.sh`, are there and succeed.
-//!   A command whose comment ends in "until Ctrl-C" must still run when it is interrupted.
-//! - Blocks after `<!-- not run: REASON -->` and commands within a sentence are only parsed, by the program itself.
+//! - Shell blocks run line by line in a scratch folder, against a cluster of the page's own.
+//!   Addresses on the page stand for those of the cluster. Programs of the reader, such as
+//!   `./backup.sh`, are there and succeed. A command whose comment ends in "until Ctrl-C" must
+//!   still run when it is interrupted.
+//! - Blocks after `<!-- not run: REASON -->` and commands within a sentence are only parsed, by the
+//!   program itself.
 //! - Python blocks run with kazoo and websockets, JavaScript blocks in Node, if it has WebSockets.
 
 use std::env;
@@ -31,7 +33,8 @@ const UNTIL_STOPPED: &str = "until Ctrl-C";
 /// What a program of the reader does: it reads what it is given, and succeeds.
 const READERS_PROGRAM: &str = "#!/bin/sh\ncat > /dev/null\n";
 
-/// Ends Node a second after a block has printed `world`, which leaves time for errors that must not come.
+/// Ends Node a second after a block has printed `world`, which leaves time for errors that must not
+/// come.
 const EXIT_AFTER_WORLD: &str = r#"{
     const write = process.stdout.write.bind(process.stdout);
     process.stdout.write = (text, ...rest) => {
@@ -40,8 +43,8 @@ const EXIT_AFTER_WORLD: &str = r#"{
     };
 }"#;
 
-/// Takes the place of a program and writes down how it was called: the variables of this project, the name,
-/// and the arguments, separated by the character 31, one call a line.
+/// Takes the place of a program and writes down how it was called: the variables of this project,
+/// the name, and the arguments, separated by the character 31, one call a line.
 const RECORDER: &str = r#"#!/bin/bash
 printf '%s\x1f' "${!OTTERKEEPER_*}" "${0##*/}" "$@" >> "$CALLS"
 echo >> "$CALLS"
@@ -326,8 +329,8 @@ fn understood(call: &[String]) -> Result<(), String> {
     }
 }
 
-/// Asks a program for help after these arguments: it complains of those that it does not know. What follows `--`
-/// is another program's.
+/// Asks a program for help after these arguments: it complains of those that it does not know. What
+/// follows `--` is another program's.
 fn takes(mut program: Command, arguments: &[&str]) -> Result<(), String> {
     let own = arguments.iter().take_while(|argument| **argument != "--");
     let output = program

@@ -21,7 +21,8 @@ pub(crate) struct Block {
     pub(crate) section: String,
     pub(crate) language: String,
     pub(crate) text: String,
-    /// Why the block is not run, from a comment `<!-- not run: REASON -->` before it. Readers do not see it.
+    /// Why the block is not run, from a comment `<!-- not run: REASON -->` before it. Readers do
+    /// not see it.
     pub(crate) not_run: Option<String>,
 }
 

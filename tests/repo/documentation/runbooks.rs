@@ -1,5 +1,5 @@
-//! Follows each procedure of `docs/members.md` and `docs/recovery.md` word for word, on servers with settings files and TLS,
-//! while clients write and hold a lock.
+//! Follows each procedure of `docs/members.md` and `docs/recovery.md` word for word, on servers
+//! with settings files and TLS, while clients write and hold a lock.
 
 mod clients;
 mod machines;

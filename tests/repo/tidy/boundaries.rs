@@ -1,4 +1,5 @@
-//! What each package must not name: simulation and encodings stay in their modules, and the core is deterministic.
+//! What each package must not name: simulation and encodings stay in their modules, and the core is
+//! deterministic.
 
 use super::imports::{Imports, is_below};
 use super::lexer::tokens;

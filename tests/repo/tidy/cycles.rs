@@ -1,4 +1,5 @@
-//! The files of a crate do not import each other in a cycle. A file may use its ancestors, which declare it.
+//! The files of a crate do not import each other in a cycle. A file may use its ancestors, which
+//! declare it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -56,7 +57,8 @@ fn graph<'a>(files: &'a Crate) -> Graph<'a> {
     graph
 }
 
-/// The file that `path` leads to. Re-exports of the crate's root are followed, or they would hide every import.
+/// The file that `path` leads to. Re-exports of the crate's root are followed, or they would hide
+/// every import.
 fn home<'a>(files: &'a Crate, path: &str) -> Option<&'a str> {
     let exported = || {
         let names = &files.get("crate")?.1.names;

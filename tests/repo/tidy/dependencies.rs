@@ -1,4 +1,5 @@
-//! What a package must not depend on, directly or through other members. The compiler then forbids the imports.
+//! What a package must not depend on, directly or through other members. The compiler then forbids
+//! the imports.
 
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, manifest};

@@ -1,12 +1,13 @@
-//! The paths that a source names, in `use` declarations and elsewhere, spelled out in full. It knows no scopes: a
-//! name that is imported anywhere in a file counts in all of it.
+//! The paths that a source names, in `use` declarations and elsewhere, spelled out in full. It
+//! knows no scopes: a name that is imported anywhere in a file counts in all of it.
 
 use std::collections::BTreeMap;
 
 use super::lexer::{self, Token};
 use super::repository::Source;
 
-/// The paths of a source outside its unit tests. Those within the crate begin with `crate`, and globs end in `*`.
+/// The paths of a source outside its unit tests. Those within the crate begin with `crate`, and
+/// globs end in `*`.
 #[derive(Default)]
 pub(super) struct Imports {
     /// Each path with its line.
@@ -48,7 +49,8 @@ impl Imports {
         imports
     }
 
-    /// Reads one `a::{b, c::d as e}` below `base`, in the module `own`, and returns the index after it.
+    /// Reads one `a::{b, c::d as e}` below `base`, in the module `own`, and returns the index after
+    /// it.
     fn read(&mut self, tokens: &[Token], at: usize, base: &str, own: &str, is_use: bool) -> usize {
         let text = |at: usize| tokens.get(at).map_or("", |token| token.text);
         let path = match (base, text(at)) {
@@ -81,7 +83,8 @@ impl Imports {
     }
 }
 
-/// `path` with its first segment replaced by what that name stands for. A lone word may be a variable, and stays.
+/// `path` with its first segment replaced by what that name stands for. A lone word may be a
+/// variable, and stays.
 pub(super) fn expand(path: &str, names: &BTreeMap<String, String>) -> String {
     let expanded = path
         .split_once("::")

@@ -4,9 +4,9 @@ use super::imports::{Imports, is_below};
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
 
-/// Which module of the core may import which, from the lowest layer up: a room, and what it may name besides
-/// itself. A path stands for everything below it, and what is not listed is forbidden. Where rooms nest, the
-/// longest one counts.
+/// Which module of the core may import which, from the lowest layer up: a room, and what it may
+/// name besides itself. A path stands for everything below it, and what is not listed is forbidden.
+/// Where rooms nest, the longest one counts.
 #[rustfmt::skip] // One line a room.
 const ROOMS: &[(&str, &str)] = &[
     // Small tools.
@@ -47,7 +47,8 @@ const ROOMS: &[(&str, &str)] = &[
     ("flight", "base node members raft::message raft::note wire::message"),
     ("flight::wire", "base flight wire"),
     ("flight::collection", "base flight wire"),
-    // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
+    // Whole clusters in virtual time. They see a node through step, read and view, and what goes
+    // over the wire.
     ("sim", "base config request members raft::halt raft::message raft::note raft::view service::command wire flow node store client recipe trace internal"),
     ("sim::swarm::lifecycle", "base config request members service wire flow node lifecycle internal sim"),
     ("sim::swarm::exhaustion", "base config request node lifecycle internal sim"),
@@ -59,7 +60,8 @@ const ROOMS: &[(&str, &str)] = &[
     ("playback::recording", "base cluster_view flight playback raft::message raft::note sim wire"),
 ];
 
-/// The crates of the core. Each re-exports the modules of the one before it, so one table covers them all.
+/// The crates of the core. Each re-exports the modules of the one before it, so one table covers
+/// them all.
 const CRATES: [&str; 4] = [
     "crate",
     "otterkeeper_protocol",
@@ -69,7 +71,8 @@ const CRATES: [&str; 4] = [
 
 fn layers(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
-    // The root is above all layers. What it defines or re-exports is in no room, so no module may import that.
+    // The root is above all layers. What it defines or re-exports is in no room, so no module may
+    // import that.
     let modules = repository.below("core").into_iter();
     // The facade only re-exports.
     let modules = modules.filter(|source| source.folder != "core/src");

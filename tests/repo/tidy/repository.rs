@@ -47,8 +47,8 @@ impl Repository {
         }
     }
 
-    /// The sources in `src` of every package in or below a folder. There must be some, so that a rule notices when its
-    /// folder moves.
+    /// The sources in `src` of every package in or below a folder. There must be some, so that a
+    /// rule notices when its folder moves.
     pub(super) fn below(&self, folder: &str) -> Vec<&Source> {
         let folders = self
             .workspace
@@ -118,7 +118,8 @@ fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
-/// What lies untracked at the top of a clone, such as a log or an editor's settings. Without git, nothing is excused.
+/// What lies untracked at the top of a clone, such as a log or an editor's settings. Without git,
+/// nothing is excused.
 fn strays() -> BTreeSet<String> {
     let mut git = Command::new("git");
     git.args([

@@ -73,7 +73,8 @@ impl Trial<'_> {
         assert_eq!(self.run(path, text), [""; 0], "{text}");
     }
 
-    /// The rule complains once, at this line of `violation` and in these words, whatever precedes it in the file.
+    /// The rule complains once, at this line of `violation` and in these words, whatever precedes
+    /// it in the file.
     #[track_caller]
     pub(super) fn catches(&self, path: &str, violation: &str, line: usize, words: &str) {
         for preamble in PREAMBLES {

@@ -6,7 +6,8 @@ use super::rule::{Complaint, Trial, assert_holds, complaint};
 
 const UNFINISHED: [&str; 3] = ["todo", "unimplemented", "dbg"];
 
-/// Hosts of package registries and paths of one machine, in halves so that this file does not name them.
+/// Hosts of package registries and paths of one machine, in halves so that this file does not name
+/// them.
 const LOCAL_NAMES: [&str; 8] = [
     concat!("crates", ".io"),
     concat!("rust-lang", ".org"),

@@ -1,5 +1,6 @@
-//! Every route, four-letter word and operation, with a harmless request and what it gives away. These lists are written by
-//! hand and never generated from the server's table, so that a mistake in either shows.
+//! Every route, four-letter word and operation, with a harmless request and what it gives away.
+//! These lists are written by hand and never generated from the server's table, so that a mistake
+//! in either shows.
 
 /// What a door gives to whoever passes it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,7 +86,8 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("POST /api/v1/backup", Everything),
 ];
 
-/// Each word with one name of its AdminServer command, and whether `four-letter-words` allows it by default.
+/// Each word with one name of its AdminServer command, and whether `four-letter-words` allows it by
+/// default.
 #[rustfmt::skip]
 pub(super) const WORDS: &[(&str, Option<&str>, Gives, bool)] = &[
     ("ruok", Some("ruok"), Nothing, true),

@@ -1,4 +1,5 @@
-//! A folder with a `zoo.cfg` and key stores, and the clients that try the servers which start from it.
+//! A folder with a `zoo.cfg` and key stores, and the clients that try the servers which start from
+//! it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,7 +16,8 @@ pub(crate) const PKCS12: &str = "ssl.keyStore.location=own.p12\nssl.keyStore.pas
 /// Ways in, for `knock.py`. The stores trust ann, and not the stranger.
 pub(crate) const TRANSPORTS: &str = "plain tls ann stranger";
 
-/// Besides the files of `make.sh` it has `other.pem`, another authority, which has issued `N.pem` and `stranger.pem`.
+/// Besides the files of `make.sh` it has `other.pem`, another authority, which has issued `N.pem`
+/// and `stranger.pem`.
 pub(crate) struct Site {
     pub(crate) credentials: Credentials,
     /// What `{0}`, `{1}` and so on stand for.

@@ -1,5 +1,5 @@
-//! Validates JSON against the schemas of the API's description. It is stricter than JSON Schema in one respect: a field
-//! that the description does not name is an error.
+//! Validates JSON against the schemas of the API's description. It is stricter than JSON Schema in
+//! one respect: a field that the description does not name is an error.
 
 use serde_json::Value;
 
@@ -13,7 +13,8 @@ const IGNORED: [&str; 6] = [
     "maxItems",
 ];
 
-/// Checks `value` against `schema`, which is part of `description`. The error has the path to the mismatch.
+/// Checks `value` against `schema`, which is part of `description`. The error has the path to the
+/// mismatch.
 pub(super) fn validate(description: &Value, schema: &Value, value: &Value) -> Result<(), String> {
     let check = |schema, value| validate(description, schema, value);
     let demand = |holds: bool, why: String| if holds { Ok(()) } else { Err(why) };

@@ -1,5 +1,6 @@
-//! The core as bare wasm for `tests/sim/wasm.rs`: digests of runs and of a replayed trace, for a host that passes
-//! nothing but numbers. It is a package of its own, so that the other tests' dependencies stay out of wasm.
+//! The core as bare wasm for `tests/sim/wasm.rs`: digests of runs and of a replayed trace, for a
+//! host that passes nothing but numbers. It is a package of its own, so that the other tests'
+//! dependencies stay out of wasm.
 
 use core::cell::RefCell;
 
@@ -24,8 +25,8 @@ pub extern "C" fn push(byte: u8) {
     TRACE.with_borrow_mut(|trace| trace.push(byte));
 }
 
-/// Replays the trace and forgets it. Returns the sum of the nodes' last digests, or 0 if the trace is
-/// unreadable or a recorded digest differs.
+/// Replays the trace and forgets it. Returns the sum of the nodes' last digests, or 0 if the trace
+/// is unreadable or a recorded digest differs.
 #[unsafe(no_mangle)]
 pub extern "C" fn replayed() -> u64 {
     let bytes = TRACE.take();

@@ -1,4 +1,5 @@
-//! A run that was exported from the playground. Executed again, it leads to the digest in its last line.
+//! A run that was exported from the playground. Executed again, it leads to the digest in its last
+//! line.
 
 use otterkeeper_core::scenario::play;
 

@@ -1,5 +1,5 @@
-//! The lock: it can have two holders for a moment, and the fencing token makes that harmless; no client wakes
-//! in vain; a lost reply leaves no orphaned znode.
+//! The lock: it can have two holders for a moment, and the fencing token makes that harmless; no
+//! client wakes in vain; a lost reply leaves no orphaned znode.
 
 use super::*;
 
@@ -84,7 +84,8 @@ fn count(seed: u64, checks: bool) -> Outcome {
     let mut is_calm = false;
     while world.sim.now() < end {
         let now = world.sim.now();
-        // A process that resumes is in the middle of its work, and learns of events only afterwards.
+        // A process that resumes is in the middle of its work, and learns of events only
+        // afterwards.
         let due = |until: &Time| *until <= now;
         let awake: Vec<ClientId> = world
             .paused
@@ -169,8 +170,9 @@ fn count(seed: u64, checks: bool) -> Outcome {
     }
 }
 
-/// A mishap for one client, most often for a holder of the lock in the middle of its work: its process pauses
-/// for longer than its session timeout, or dies and restarts, or the member that serves it is cut off.
+/// A mishap for one client, most often for a holder of the lock in the middle of its work: its
+/// process pauses for longer than its session timeout, or dies and restarts, or the member that
+/// serves it is cut off.
 fn inject_fault(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
     let awake = |client: &ClientId| !world.paused.contains_key(client);
     let holders: Vec<ClientId> = sections.keys().copied().filter(awake).collect();

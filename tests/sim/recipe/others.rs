@@ -9,8 +9,8 @@ use otterkeeper_core::recipe::election::ElectionEvent;
 use otterkeeper_core::recipe::group::{GroupEvent, MemberEvent};
 use otterkeeper_core::recipe::queue::{ConsumerEvent, ProducerEvent};
 
-/// Client 1 puts entries; the others take them, work for a while and finish. Every stored entry is worked on
-/// to the end, whatever happens to the workers, and some more than once.
+/// Client 1 puts entries; the others take them, work for a while and finish. Every stored entry is
+/// worked on to the end, whatever happens to the workers, and some more than once.
 #[test]
 fn nothing_that_was_put_is_lost() {
     const ITEMS: u64 = 40;
@@ -190,7 +190,8 @@ fn the_roll_agrees_with_the_members() {
         let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
         while faults.advance(&mut world) {
             if faults.is_due(&mut world) {
-                // A restarted process would draw the same names as before; the lock's test covers that.
+                // A restarted process would draw the same names as before; the lock's test covers
+                // that.
                 inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
@@ -230,8 +231,8 @@ fn the_roll_agrees_with_the_members() {
     }
 }
 
-/// No client is inside before all have arrived, and none is out before all have begun to leave, although
-/// connections break and processes pause for less than their session timeout.
+/// No client is inside before all have arrived, and none is out before all have begun to leave,
+/// although connections break and processes pause for less than their session timeout.
 #[test]
 fn all_enter_before_one_leaves() {
     for seed in 1..=seeds() {

@@ -9,8 +9,8 @@ use otterkeeper_core::recipe::settings::{Settings, SettingsEvent, Written};
 
 const PATH: &str = "/config/app";
 
-/// Every update gives two keys the same value, and every other update sets a third key too: a reader that
-/// sees anything else has seen half of an update.
+/// Every update gives two keys the same value, and every other update sets a third key too: a
+/// reader that sees anything else has seen half of an update.
 fn check_whole(settings: &Settings, who: &str) {
     if settings.version == 0 {
         assert!(settings.values.is_empty(), "{who}: {settings:?}");
@@ -39,9 +39,9 @@ fn change(number: u64, version: Option<i32>) -> RecipeCommand {
     }
 }
 
-/// Readers see an update whole or not at all, and of two updates for one version only one is made. A
-/// confirmed update was made once, and in the calm all readers see the last one. Clients stand still, die and
-/// lose their connections.
+/// Readers see an update whole or not at all, and of two updates for one version only one is made.
+/// A confirmed update was made once, and in the calm all readers see the last one. Clients stand
+/// still, die and lose their connections.
 #[test]
 fn updates_are_seen_whole_or_not_at_all() {
     let (mut outdated, mut unknown) = (0, 0);
@@ -126,8 +126,8 @@ fn updates_are_seen_whole_or_not_at_all() {
     );
 }
 
-/// In the calm the events of a directory add up to the services that run, although members, sessions and
-/// processes came and went.
+/// In the calm the events of a directory add up to the services that run, although members,
+/// sessions and processes came and went.
 #[test]
 fn a_directory_agrees_with_those_who_serve() {
     let (mut went, mut deaths) = (0, 0);

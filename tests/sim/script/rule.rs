@@ -1,8 +1,8 @@
-//! The known traps of Raft, the stories that show the rules against them, and the proof that each story needs
-//! its rule: played with the rule taken out, it fails by itself.
+//! The known traps of Raft, the stories that show the rules against them, and the proof that each
+//! story needs its rule: played with the rule taken out, it fails by itself.
 //!
-//! Such a story names its trap at its head, and says how the rule is taken out of every member, or why that
-//! cannot be done. The numbers are those of the table below.
+//! Such a story names its trap at its head, and says how the rule is taken out of every member, or
+//! why that cannot be done. The numbers are those of the table below.
 //!
 //! ```text
 //! rule 2.2.3
@@ -144,8 +144,8 @@ fn claims(text: &str) -> Result<Vec<Claim>, String> {
     Ok(claims)
 }
 
-/// The stories that claim to catch this bug, each with its first failure under the bug. A broken invariant
-/// counts before any other failure.
+/// The stories that claim to catch this bug, each with its first failure under the bug. A broken
+/// invariant counts before any other failure.
 pub(crate) fn caught_by_stories(bug: Flaw) -> Vec<(String, Option<Complaint>)> {
     let mut found = Vec::new();
     for (name, path) in scripts() {

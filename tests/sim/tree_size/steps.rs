@@ -1,6 +1,7 @@
-//! How much work a step of a member with a million znodes may do: while a snapshot is sent, received and
-//! installed over a state of the same size, and while snapshots are taken under writes, saved part by part,
-//! and the log is compacted after them. Work is measured in bytes allocated and freed.
+//! How much work a step of a member with a million znodes may do: while a snapshot is sent,
+//! received and installed over a state of the same size, and while snapshots are taken under
+//! writes, saved part by part, and the log is compacted after them. Work is measured in bytes
+//! allocated and freed.
 
 use std::collections::VecDeque;
 

@@ -1,5 +1,5 @@
-//! Every decoder of the core on any bytes: it returns a value or an error, and a value that is encoded again
-//! decodes to the same value. Memory is in proportion to the input.
+//! Every decoder of the core on any bytes: it returns a value or an error, and a value that is
+//! encoded again decodes to the same value. Memory is in proportion to the input.
 
 use core::fmt::Debug;
 

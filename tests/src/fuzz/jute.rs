@@ -1,6 +1,6 @@
-//! The formats that the server reads beside the core's: ZooKeeper's packets, segments of the write-ahead log,
-//! and snapshot files. Any bytes give a value or an error, and a log that opens opens again with the same
-//! content.
+//! The formats that the server reads beside the core's: ZooKeeper's packets, segments of the
+//! write-ahead log, and snapshot files. Any bytes give a value or an error, and a log that opens
+//! opens again with the same content.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -60,7 +60,8 @@ fn packet_of(bytes: &[u8]) {
     }
 }
 
-/// A packet with ClickHouse Keeper's operations, alone or in a multi, has an extension for each operation or for none.
+/// A packet with ClickHouse Keeper's operations, alone or in a multi, has an extension for each
+/// operation or for none.
 fn keeper_packet(draw: &mut Draw<'_>) {
     const OPS: [i32; 10] = [500, 501, 502, 503, 14, 22, 2, 3, 4, 8];
     let op = |draw: &mut Draw<'_>| OPS[usize::from(draw.below(10))].to_be_bytes();
@@ -281,8 +282,8 @@ impl Files for Memory {
     }
 }
 
-/// An open file. It follows its name, not its place: these runs rename no file in use except the log's next
-/// segment, which is opened anew.
+/// An open file. It follows its name, not its place: these runs rename no file in use except the
+/// log's next segment, which is opened anew.
 struct Open(Memory, String);
 
 impl File for Open {

@@ -1,5 +1,5 @@
-//! Messages of a faulty peer: well typed, and most often close to what the receiving member could expect,
-//! because it refuses far-fetched ones at once.
+//! Messages of a faulty peer: well typed, and most often close to what the receiving member could
+//! expect, because it refuses far-fetched ones at once.
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, ReplicaId, SessionId, Term};

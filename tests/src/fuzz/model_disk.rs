@@ -114,8 +114,8 @@ impl ModelDisk {
         }
     }
 
-    /// Applies the first `left` records of a write, and returns how many may still follow; 0 if the write was
-    /// cut.
+    /// Applies the first `left` records of a write, and returns how many may still follow; 0 if the
+    /// write was cut.
     fn apply(&mut self, records: Records, mut left: usize) -> usize {
         let mut next = || {
             let fits = 0 < left;

@@ -1,6 +1,6 @@
-//! One member among faulty peers: arbitrary well-typed messages in any order, clients with any requests, a
-//! disk that reports at any time, and crashes. The member must never panic, must keep its own rules, and must
-//! send nothing that a crash could take back. It may halt with a sentence.
+//! One member among faulty peers: arbitrary well-typed messages in any order, clients with any
+//! requests, a disk that reports at any time, and crashes. The member must never panic, must keep
+//! its own rules, and must send nothing that a crash could take back. It may halt with a sentence.
 
 use std::collections::BTreeMap;
 
@@ -270,7 +270,8 @@ impl Subject {
         })
     }
 
-    /// Passes the input, and then steps for as long as the member wants another step at once, which must end.
+    /// Passes the input, and then steps for as long as the member wants another step at once, which
+    /// must end.
     fn step(&mut self, input: Option<NodeInput>) {
         self.step_once(input);
         let mut slices = 0;

@@ -1,4 +1,5 @@
-//! Real servers on loopback, each with a temporary data directory. Members are addressed by their index, from 0.
+//! Real servers on loopback, each with a temporary data directory. Members are addressed by their
+//! index, from 0.
 
 pub mod credentials;
 mod secure;
@@ -14,14 +15,16 @@ use tempfile::TempDir;
 use self::credentials::Credentials;
 use super::{binary, free_address, http, metric, serve, temp_folder, wait_until};
 
-/// A loaded machine can stall a server for longer than the default election timeout, and most tests expect no election that
-/// they did not cause. These are variables so that a test's flags override them.
+/// A loaded machine can stall a server for longer than the default election timeout, and most tests
+/// expect no election that they did not cause. These are variables so that a test's flags override
+/// them.
 const CALM_TIMERS: [(&str, &str); 2] = [
     ("OTTERKEEPER_ELECTION_MIN_MS", "1500"),
     ("OTTERKEEPER_ELECTION_SPREAD_MS", "500"),
 ];
 
-/// A cluster. Dropping it kills its processes and removes its folder; a failing test prints the end of each member's log.
+/// A cluster. Dropping it kills its processes and removes its folder; a failing test prints the end
+/// of each member's log.
 pub struct Cluster {
     members: Vec<Member>,
     /// The `--peer` arguments of members that do not join.
@@ -53,7 +56,8 @@ impl Cluster {
         cluster
     }
 
-    /// Starts members with the server's default election timeouts, for tests that expect elections at any time.
+    /// Starts members with the server's default election timeouts, for tests that expect elections
+    /// at any time.
     #[must_use]
     #[track_caller]
     pub fn start_with_default_timers(members: usize) -> Self {
@@ -79,8 +83,8 @@ impl Cluster {
         cluster
     }
 
-    /// Members with ids from 1 that are not started yet. In a flag, `{id}` stands for the member's id and `{zk}` for the
-    /// address of its ZooKeeper port.
+    /// Members with ids from 1 that are not started yet. In a flag, `{id}` stands for the member's
+    /// id and `{zk}` for the address of its ZooKeeper port.
     #[must_use]
     pub fn prepare(members: usize, flags: &[&str]) -> Self {
         let calm = CALM_TIMERS.map(|(name, value)| (name.to_owned(), value.to_owned()));
@@ -119,7 +123,8 @@ impl Cluster {
         self.peers = peer_flags(addresses);
     }
 
-    /// Sets a variable that members get from their next start. `{id}` in it stands for the member's id.
+    /// Sets a variable that members get from their next start. `{id}` in it stands for the member's
+    /// id.
     pub fn set_variable(&mut self, name: &str, value: &str) {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
@@ -200,7 +205,8 @@ impl Cluster {
         self.members[number].pid().expect("it runs")
     }
 
-    /// Removes the data of a member that is not running. With `joins` the member waits to be added at its next start.
+    /// Removes the data of a member that is not running. With `joins` the member waits to be added
+    /// at its next start.
     pub fn wipe(&mut self, number: usize, joins: bool) {
         self.members[number].joins = joins;
         std::fs::remove_dir_all(self.data(number)).expect("it has a disk");

@@ -11,7 +11,8 @@ pub fn http(address: &str, method: &str, path: &str) -> Option<(u16, String)> {
     request.send().ok().map(|reply| (reply.code, reply.body))
 }
 
-/// The value of an integer metric, named with its labels but without `otterkeeper_`; `None` without a server or that metric.
+/// The value of an integer metric, named with its labels but without `otterkeeper_`; `None` without
+/// a server or that metric.
 #[must_use]
 pub fn metric(address: &str, name: &str) -> Option<u64> {
     let (_, metrics) = http(address, "GET", "/metrics")?;

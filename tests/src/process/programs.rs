@@ -1,5 +1,5 @@
-//! The programs that tests run. `OTTERKEEPER_BIN` names the server's binary; without it, one is built from this tree, with no
-//! planted bugs. `OTTERKEEPER_PYTHON` names a Python that has kazoo.
+//! The programs that tests run. `OTTERKEEPER_BIN` names the server's binary; without it, one is
+//! built from this tree, with no planted bugs. `OTTERKEEPER_PYTHON` names a Python that has kazoo.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -61,7 +61,8 @@ pub fn otterkeeper(args: &[&str]) -> Output {
     output.expect("the command line starts")
 }
 
-/// Runs a command that reads these bytes from standard input: exit code, standard output and standard error.
+/// Runs a command that reads these bytes from standard input: exit code, standard output and
+/// standard error.
 pub fn feed(server: &str, args: &[&str], bytes: &[u8]) -> (Option<i32>, String, String) {
     let child = Command::new(binary())
         .args(args)

@@ -75,7 +75,8 @@ impl Request {
         head + &format!("Content-Length: {}\r\n\r\n", self.body.len())
     }
 
-    /// Sends the request and reads the reply's head. The body is left in the connection, for replies that do not end.
+    /// Sends the request and reads the reply's head. The body is left in the connection, for
+    /// replies that do not end.
     pub fn open(&self) -> io::Result<(Reply, BufReader<TcpStream>)> {
         let mut stream = TcpStream::connect(&self.address)?;
         stream.set_read_timeout(Some(WAIT_TIMEOUT))?;

@@ -1,7 +1,7 @@
-//! A simulated disk that loses what was not synced: after a crash any subset of the unsynced sectors is
-//! there, some of them torn, and any prefix of the unsynced renames has happened. The disk can also be
-//! stopped after a number of operations, run full, and fail a sync: as on Linux, what that sync should have
-//! written then stays in memory, and no later sync writes it.
+//! A simulated disk that loses what was not synced: after a crash any subset of the unsynced
+//! sectors is there, some of them torn, and any prefix of the unsynced renames has happened. The
+//! disk can also be stopped after a number of operations, run full, and fail a sync: as on Linux,
+//! what that sync should have written then stays in memory, and no later sync writes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

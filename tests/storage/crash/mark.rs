@@ -1,5 +1,5 @@
-//! The mark beside the log's segments: a log that lost its end is refused, and the mark itself never stops a start.
-//! The crashes of the parent module show that it raises no false alarm.
+//! The mark beside the log's segments: a log that lost its end is refused, and the mark itself
+//! never stops a start. The crashes of the parent module show that it raises no false alarm.
 
 use otterkeeper_core::base::id::{Index, Term};
 use otterkeeper_core::base::rng::Rng;
@@ -43,7 +43,8 @@ fn lose_the_end(disk: &Disk, rng: &mut Rng) {
     }
 }
 
-/// Shortens logs that were left by `end`. Each one must be refused untouched, or hold every reported write.
+/// Shortens logs that were left by `end`. Each one must be refused untouched, or hold every
+/// reported write.
 fn assert_a_lost_end_is_refused(end: impl Fn(&mut Member)) {
     let mut refused = 0;
     for seed in 0..300 {

@@ -1,4 +1,5 @@
-//! ClickHouse itself, as the library chdb, on real servers. `on_chdb.py` has the statements and the checks.
+//! ClickHouse itself, as the library chdb, on real servers. `on_chdb.py` has the statements and the
+//! checks.
 
 use otterkeeper_tests::process::{Cluster, python_of, temp_folder};
 

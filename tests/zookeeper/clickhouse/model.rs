@@ -196,7 +196,8 @@ proptest! {
         ..ProptestConfig::default()
     })]
 
-    /// The digest covers Stats, ephemeral owners and the quota's usage; the changes are what fires watches.
+    /// The digest covers Stats, ephemeral owners and the quota's usage; the changes are what fires
+    /// watches.
     #[test]
     fn a_multi_with_extensions_does_what_its_ordinary_operations_do(
         multis in prop::collection::vec(prop::collection::vec(operation(), 1..4), 60),

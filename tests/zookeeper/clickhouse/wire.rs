@@ -91,7 +91,8 @@ fn take_text(bytes: &mut Bytes) -> String {
     bytes.split_to(length).escape_ascii().to_string()
 }
 
-/// The result of an operation in words. The parts of a multi come with the numbers in their headers.
+/// The result of an operation in words. The parts of a multi come with the numbers in their
+/// headers.
 fn describe(op: i32, code: i32, bytes: &mut Bytes) -> String {
     if op == -1 {
         assert_eq!(bytes.get_i32(), code);

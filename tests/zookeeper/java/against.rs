@@ -1,7 +1,8 @@
-//! Sends the same requests to ZooKeeper 3.9.5 and to three Otterkeeper nodes, and compares every byte of the
-//! replies and events. Zxids and session ids are matched by where they first appeared, times are left out,
-//! and lists of children are sorted. One request is under way at a time, and events are drained before the
-//! next one. One list names the intended differences; any other difference fails, and its seed repeats it.
+//! Sends the same requests to ZooKeeper 3.9.5 and to three Otterkeeper nodes, and compares every
+//! byte of the replies and events. Zxids and session ids are matched by where they first appeared,
+//! times are left out, and lists of children are sorted. One request is under way at a time, and
+//! events are drained before the next one. One list names the intended differences; any other
+//! difference fails, and its seed repeats it.
 
 mod action;
 pub(crate) mod compare;
@@ -38,8 +39,8 @@ const WORKERS: u64 = 2;
 const EACH: u64 = 1_000;
 /// The first seed of the streams for the ensemble.
 const ENSEMBLE_SEEDS: u64 = 10_000;
-/// Requests to servers whose sessions and expirable znodes end during the stream, and the first seed of these
-/// streams.
+/// Requests to servers whose sessions and expirable znodes end during the stream, and the first
+/// seed of these streams.
 const SHORT: u64 = 6_000;
 const SHORT_SEEDS: u64 = 20_000;
 /// Counts as an operation in the statistics: bytes that are no request.
@@ -62,7 +63,8 @@ fn otterkeeper_answers_as_zookeeper_does() {
         Some(seed) if seed < reconfig::SEED => run.phase(1, Lifetimes::Short, seed..=seed, 0),
         Some(_) => run.change_members(),
         None => {
-            // Each worker has servers of its own, so that one worker computes while another waits for a disk.
+            // Each worker has servers of its own, so that one worker computes while another waits
+            // for a disk.
             let worker = |from: u64| {
                 let mut run = Run::default();
                 run.phase(1, Lifetimes::Long, from.., alone / WORKERS);
@@ -120,7 +122,8 @@ impl Default for Run {
 }
 
 impl Run {
-    /// Starts fresh servers on both sides and runs streams of these seeds until this many requests were made.
+    /// Starts fresh servers on both sides and runs streams of these seeds until this many requests
+    /// were made.
     fn phase(
         &mut self,
         members: usize,
@@ -295,8 +298,8 @@ fn drain(sides: &mut [Side; 2]) {
     sides.iter_mut().for_each(Side::receive_barrier);
 }
 
-/// The replies and events of both sides. A sync at a follower of ZooKeeper overtakes an event now and then,
-/// so the side with fewer events is asked again.
+/// The replies and events of both sides. A sync at a follower of ZooKeeper overtakes an event now
+/// and then, so the side with fewer events is asked again.
 fn hear(sides: &mut [Side; 2]) -> [[Vec<Received>; SLOTS]; 2] {
     const ATTEMPTS: usize = 5;
     const PAUSE: Duration = Duration::from_millis(50);

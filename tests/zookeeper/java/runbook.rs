@@ -1,5 +1,5 @@
-//! Follows `docs/from-zookeeper.md` and `docs/mirror.md` word for word, with real ZooKeeper servers,
-//! while Java clients write, watch and hold a lock.
+//! Follows `docs/from-zookeeper.md` and `docs/mirror.md` word for word, with real ZooKeeper
+//! servers, while Java clients write, watch and hold a lock.
 
 mod clients;
 mod machines;

@@ -1,5 +1,5 @@
-//! ZooKeeper's real servers under load: their files are imported and compared znode by znode, and a server opens what is
-//! exported.
+//! ZooKeeper's real servers under load: their files are imported and compared znode by znode, and a
+//! server opens what is exported.
 
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_tests::process::{Cluster, otterkeeper};
@@ -64,7 +64,8 @@ async fn change(servers: String, age: Age, number: u64) {
     }
 }
 
-/// Lets four clients work at once. One keeps an ephemeral znode until the end of the returned value.
+/// Lets four clients work at once. One keeps an ephemeral znode until the end of the returned
+/// value.
 pub(super) async fn fill(servers: &str, age: Age) -> Client {
     let client = connect(servers, age).await;
     for path in ["/znodes", "/alive"] {

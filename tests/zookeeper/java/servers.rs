@@ -13,8 +13,8 @@ use tempfile::TempDir;
 const HEAP: &str = "256m";
 /// The longest session timeout on both sides.
 const SESSION_MAX_MS: u32 = 40_000;
-/// ZooKeeper's switches for features that Otterkeeper always has (container and TTL znodes, hard quotas), and
-/// the superuser.
+/// ZooKeeper's switches for features that Otterkeeper always has (container and TTL znodes, hard
+/// quotas), and the superuser.
 const PROPERTIES: &[&str] = &[
     "-Dzookeeper.extendedTypesEnabled=true",
     "-Dzookeeper.enforceQuota=true",

@@ -1,4 +1,5 @@
-//! A mirror takes the place of a running ZooKeeper while clients write, and a leader is killed on each side.
+//! A mirror takes the place of a running ZooKeeper while clients write, and a leader is killed on
+//! each side.
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;

@@ -1,6 +1,6 @@
-//! Three real server processes on loopback and kazoo, an unmodified ZooKeeper client. This file starts and
-//! kills the processes, and `cluster.py` checks what the clients see. `cargo xtask test` builds the server,
-//! installs kazoo, and passes both paths.
+//! Three real server processes on loopback and kazoo, an unmodified ZooKeeper client. This file
+//! starts and kills the processes, and `cluster.py` checks what the clients see. `cargo xtask test`
+//! builds the server, installs kazoo, and passes both paths.
 
 use core::time::Duration;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -91,7 +91,8 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
     drive(&cluster, &["verify", &cluster.zk_hosts(), &record]);
 }
 
-/// kazoo's `Lock` and ours on one path: each holder reads a number from a file and writes the next one.
+/// kazoo's `Lock` and ours on one path: each holder reads a number from a file and writes the next
+/// one.
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn kazoos_locks_and_ours_exclude_each_other() {

@@ -1,11 +1,13 @@
-//! A session in the files of a real ZooKeeper can be resumed after an import, until a restore ends it.
+//! A session in the files of a real ZooKeeper can be resumed after an import, until a restore ends
+//! it.
 
 use std::path::Path;
 
 use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success};
 
-/// The owner of `/alive/session` in the files of ZooKeeper 3.9.5, and the password that Java computes for it.
+/// The owner of `/alive/session` in the files of ZooKeeper 3.9.5, and the password that Java
+/// computes for it.
 const SESSION: i64 = 72_059_466_277_322_752;
 const PASSWORD: [u8; 16] = 0xc4086701_01050404_42d32175_b287aed5_u128.to_be_bytes();
 const TOKEN: &str = "--admin-token=secret-of-this-test";

@@ -1,4 +1,5 @@
-//! Stand-ins for ZooKeeper's leader and for its client ports, so that the mirror can be tested without Java.
+//! Stand-ins for ZooKeeper's leader and for its client ports, so that the mirror can be tested
+//! without Java.
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
@@ -27,7 +28,8 @@ pub(super) struct History {
     pub(super) elections: u64,
     /// Whether each ping finds a transaction that is proposed and not yet committed.
     pub(super) is_busy: bool,
-    /// Whether open connections deliver only old pings, as they do to an observer that reads far behind.
+    /// Whether open connections deliver only old pings, as they do to an observer that reads far
+    /// behind.
     pub(super) has_backlog: bool,
     /// Whether it closes every connection.
     pub(super) is_lost: bool,

@@ -1,4 +1,5 @@
-//! Clients that ask for more than a server can do at once are slowed down, and nothing else happens.
+//! Clients that ask for more than a server can do at once are slowed down, and nothing else
+//! happens.
 
 use otterkeeper_tests::process::{Signal, http, metric, otterkeeper, signal, word};
 use tokio_tungstenite::tungstenite;
@@ -57,7 +58,8 @@ fn a_slow_reader_keeps_its_session() {
     let mut client = Client::with_timeout(&member.zk, 4_000);
     client.done(op::CREATE, &create("/a", Some(&vec![7; 100_000]), OPEN, 0));
     (0..READS).for_each(|xid| client.send(xid, op::GET_DATA, &watched("/a")));
-    // For longer than the session's timeout, the pings are behind requests that the server does not take yet.
+    // For longer than the session's timeout, the pings are behind requests that the server does not
+    // take yet.
     for read in 0..READS {
         assert_eq!(client.answer(op::GET_DATA).xid, read);
         if read < 130 {
@@ -68,8 +70,8 @@ fn a_slow_reader_keeps_its_session() {
     assert_eq!(metric(&member.http, "sessions"), Some(1));
 }
 
-/// The server has made these events while it had the cluster. A client that went on receiving them would believe that it
-/// still holds its locks.
+/// The server has made these events while it had the cluster. A client that went on receiving them
+/// would believe that it still holds its locks.
 #[test]
 fn a_backlog_is_not_sent_without_a_lease() {
     const EVENTS: usize = 400;

@@ -1,4 +1,5 @@
-//! The machines of a ZooKeeper ensemble that has been stopped, each with its `zoo.cfg` and its files.
+//! The machines of a ZooKeeper ensemble that has been stopped, each with its `zoo.cfg` and its
+//! files.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,5 +1,5 @@
-//! The clusters that a run can start from: ordinary ones, those of the lessons, and any other by its
-//! settings.
+//! The clusters that a run can start from: ordinary ones, those of the lessons, and any other by
+//! its settings.
 
 use std::rc::Rc;
 
@@ -29,8 +29,8 @@ const SOURCES: &[&str] = &[
     include_str!("../../../www/lessons/12-cap.scenario"),
 ];
 
-/// How much of its audit log a simulated node keeps: some two hundred changes. Each checkpoint has a log of
-/// its own.
+/// How much of its audit log a simulated node keeps: some two hundred changes. Each checkpoint has
+/// a log of its own.
 const EXPLAIN_BYTES: u64 = 32 << 10;
 
 /// Clients from this number on belong to the workload.
@@ -98,8 +98,8 @@ const CLIENTS: u32 = 50;
 const RATE: u32 = 1_000;
 const LONGEST: Span = Span::from_ms(600_000);
 
-/// The name in links of a cluster that is not an ordinary one: that of a lesson's scene, or else its
-/// settings.
+/// The name in links of a cluster that is not an ordinary one: that of a lesson's scene, or else
+/// its settings.
 pub(crate) fn name_of(config: &SimSettings, seed: u64) -> String {
     let of_lesson = lessons().into_iter().find_map(|lesson| {
         let mut scenes = (0..lesson.scenes.len()).map(|scene| scene_name(&lesson, scene));

@@ -75,7 +75,8 @@ impl Line {
         }
     }
 
-    /// Whether both lines report a failed attempt of one client to connect. A client reports each attempt.
+    /// Whether both lines report a failed attempt of one client to connect. A client reports each
+    /// attempt.
     pub fn repeats(&self, other: &Self) -> bool {
         let is_attempt =
             |line: &Self| matches!(line.body, Body::Event(ClientEvent::Disconnected { .. }));

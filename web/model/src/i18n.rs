@@ -1,5 +1,5 @@
-//! The texts of the page. All of them come from `www/i18n/*.ftl`, and both languages are loaded with the page,
-//! so that switching needs no network.
+//! The texts of the page. All of them come from `www/i18n/*.ftl`, and both languages are loaded
+//! with the page, so that switching needs no network.
 
 mod packed;
 mod particle;
@@ -62,8 +62,9 @@ impl Words {
         self.text(key).map(|_| self.get(key))
     }
 
-    /// A text with arguments. If the key is missing, gives the key. `|` separates the parts of a text with a number:
-    /// the number's name, the text for one and the text for all others, as `web/model/texts.rs` writes them.
+    /// A text with arguments. If the key is missing, gives the key. `|` separates the parts of a
+    /// text with a number: the number's name, the text for one and the text for all others, as
+    /// `web/model/texts.rs` writes them.
     pub fn with(&self, key: &str, arguments: &[(&str, Word)]) -> String {
         let Some(text) = self.text(key) else {
             return key.to_owned();

@@ -1,5 +1,6 @@
-//! Where things stand on the Raft stage: otters on their islands, and clients on the shore. The origin is the middle of the
-//! stage, and a unit is a pixel at the sizes that the page is designed for.
+//! Where things stand on the Raft stage: otters on their islands, and clients on the shore. The
+//! origin is the middle of the stage, and a unit is a pixel at the sizes that the page is designed
+//! for.
 
 pub mod geometry;
 mod route;
@@ -110,7 +111,8 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Gives each group of nodes an island. Islands follow each other like words in centred lines of text.
+    /// Gives each group of nodes an island. Islands follow each other like words in centred lines
+    /// of text.
     pub fn new(groups: &[Vec<NodeId>], aspect: Aspect, moved: &Moved) -> Self {
         let is_split = 1 < groups.len();
         let label = f64::from(is_split) * aspect.pick([46.0, 26.0, 24.0, 22.0]);
@@ -223,7 +225,8 @@ impl Layout {
         (a.towards(b, REACH).plus(x, y), end.plus(x, y))
     }
 
-    /// Whether a link on a phone would pass behind a third otter, as one that leaves its island can.
+    /// Whether a link on a phone would pass behind a third otter, as one that leaves its island
+    /// can.
     pub fn is_obstructed(&self, from: NodeId, to: NodeId) -> bool {
         let (a, b) = self.link(from, to);
         let mut others = self

@@ -1,5 +1,6 @@
-//! The model of the page: the playground's runs and lessons, what is known of a real cluster, and the texts. It has no
-//! markup and calls no browser API, so its tests run on the host. `otterkeeper-web` draws it and sends it actions.
+//! The model of the page: the playground's runs and lessons, what is known of a real cluster, and
+//! the texts. It has no markup and calls no browser API, so its tests run on the host.
+//! `otterkeeper-web` draws it and sends it actions.
 //!
 //! Only the page uses this package, and its interface can change with any release.
 

@@ -1,5 +1,6 @@
-//! What the model knows of the real cluster whose server gives this page: what its members report, what the visitor looks
-//! at, and what is to be done to it. The page's `live` module talks to the server.
+//! What the model knows of the real cluster whose server gives this page: what its members report,
+//! what the visitor looks at, and what is to be done to it. The page's `live` module talks to the
+//! server.
 
 pub(crate) mod json;
 mod listing;
@@ -198,8 +199,9 @@ impl Live {
         due == Some(0)
     }
 
-    /// Whether the real cluster is drawn again at the same address. Its reports come at any moment, and must not write that
-    /// address over one that the visitor has just gone to and whose `hashchange` is still to come.
+    /// Whether the real cluster is drawn again at the same address. Its reports come at any moment,
+    /// and must not write that address over one that the visitor has just gone to and whose
+    /// `hashchange` is still to come.
     pub fn stays_at(&self, place: String) -> bool {
         self.place.replace(place.clone()) == place
     }

@@ -1,9 +1,10 @@
-//! The screens of a lesson. A screen has one short text and at most one task, and a step has one or more screens.
+//! The screens of a lesson. A screen has one short text and at most one task, and a step has one or
+//! more screens.
 //!
-//! The core reads only steps, and links name only steps. So screens are comments in a lesson's file: `#: NAME`
-//! begins one, and the `do` lines below it are its task. A step without such lines is one screen with the step's name.
-//! After the name, `logs` shows the nodes' logs and `disks` their busy disks. `slow` keeps time
-//! from speeding up, and `brisk` keeps it from crawling.
+//! The core reads only steps, and links name only steps. So screens are comments in a lesson's
+//! file: `#: NAME` begins one, and the `do` lines below it are its task. A step without such lines
+//! is one screen with the step's name. After the name, `logs` shows the nodes' logs and `disks`
+//! their busy disks. `slow` keeps time from speeding up, and `brisk` keeps it from crawling.
 
 use core::ops::{Range, RangeInclusive};
 
@@ -12,7 +13,8 @@ pub const QUESTION: &str = "question";
 pub const ANSWER: &str = "answer";
 pub const BREAK: &str = "break";
 
-/// The highest speed of a `slow` screen and the lowest of a `brisk` one, as a power of two of real time.
+/// The highest speed of a `slow` screen and the lowest of a `brisk` one, as a power of two of real
+/// time.
 const STEADY: i32 = -4;
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
-//! A run as links and files have it: a seed, a number of nodes and interventions, from which the page
-//! reproduces the run. Input from outside can be hostile, so every number has a limit, and each refusal has a
-//! text.
+//! A run as links and files have it: a seed, a number of nodes and interventions, from which the
+//! page reproduces the run. Input from outside can be hostile, so every number has a limit, and
+//! each refusal has a text.
 
 mod error;
 mod file;
@@ -49,7 +49,8 @@ pub struct SharedRun {
 }
 
 impl SharedRun {
-    /// A run from its parts: the cluster; its start and the interventions; the present time and event.
+    /// A run from its parts: the cluster; its start and the interventions; the present time and
+    /// event.
     pub fn new(
         (nodes, seed, lesson): (u8, u64, Option<String>),
         (start, interventions): (Time, &[TimedAction]),

@@ -1,5 +1,5 @@
-//! The page's model: a run, its present moment, what is selected and how fast it plays. Plain Rust without
-//! markup: components draw the model and send it actions.
+//! The page's model: a run, its present moment, what is selected and how fast it plays. Plain Rust
+//! without markup: components draw the model and send it actions.
 
 mod action;
 mod board;
@@ -284,8 +284,8 @@ impl Model {
         self.judge_when_due(ms);
     }
 
-    /// Plays event by event, because each can change the speed, and a lesson acts and stops at the very moment for which it
-    /// waits. `left` is the wall time in microseconds.
+    /// Plays event by event, because each can change the speed, and a lesson acts and stops at the
+    /// very moment for which it waits. `left` is the wall time in microseconds.
     fn play(&mut self, mut left: f64) {
         self.direct();
         self.update_pace(0.0);
@@ -460,7 +460,8 @@ impl Model {
         self.version += 1;
     }
 
-    /// The groups of nodes that the stage draws as islands. Servers do not know enough about each other's links for that.
+    /// The groups of nodes that the stage draws as islands. Servers do not know enough about each
+    /// other's links for that.
     pub fn islands(&self) -> Vec<Vec<NodeId>> {
         if self.shows_live() {
             vec![self.cluster().members()]

@@ -1,5 +1,5 @@
-//! What happens in a cluster, as sentences in the visitor's language. The event list, the live region and the
-//! inspector share them. They say only what the core reports.
+//! What happens in a cluster, as sentences in the visitor's language. The event list, the live
+//! region and the inspector share them. They say only what the core reports.
 
 mod client;
 mod finding;

@@ -1,5 +1,5 @@
-//! Saving files and opening them. The model exports runs; the picture of the stage is made here, from the
-//! document.
+//! Saving files and opening them. The model exports runs; the picture of the stage is made here,
+//! from the document.
 
 use core::fmt::Write as _;
 
@@ -188,8 +188,8 @@ pub(crate) fn picture() -> Option<String> {
     XmlSerializer::new().ok()?.serialize_to_string(&copy).ok()
 }
 
-/// A colour in a notation that all viewers of SVG know. Browsers report colours in the colour space of the
-/// style sheet, which is Ottosson's Oklab.
+/// A colour in a notation that all viewers of SVG know. Browsers report colours in the colour space
+/// of the style sheet, which is Ottosson's Oklab.
 fn colour(text: &str) -> String {
     let space = ["oklch(", "oklab("]
         .into_iter()

@@ -1,5 +1,5 @@
-//! The frame loop. It lets time pass and moves what changes in each frame, outside of the virtual DOM:
-//! messages, timers and the clock. Elements of messages are used again.
+//! The frame loop. It lets time pass and moves what changes in each frame, outside of the virtual
+//! DOM: messages, timers and the clock. Elements of messages are used again.
 
 use core::cell::RefCell;
 use std::rc::Rc;
@@ -57,7 +57,8 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
     request(&next);
 }
 
-/// The parts that are drawn rarely. In a fast run their values change with each drawing, and they cost most.
+/// The parts that are drawn rarely. In a fast run their values change with each drawing, and they
+/// cost most.
 fn rare(model: &Model) -> &'static [Part] {
     if model.is_fast() {
         &[Part::Logs, Part::Right]
@@ -154,7 +155,8 @@ impl Painter {
             if let Some((flight, Some(at_per_mille))) = ended(&event)
                 && let Some(way) = way.as_ref().and_then(|way| way(&flight))
             {
-                // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
+                // On a cut link the simulator drops a message at its sender, and the stage has it
+                // sink at the link's end.
                 let part = match (flight.from, flight.to) {
                     (End::Node(from), End::Node(to)) if !is_up(model.cluster(), from, to) => 1.0,
                     _ => f64::from(at_per_mille) / 1_000.0,
@@ -305,7 +307,8 @@ impl Slot {
     }
 }
 
-/// The rings show what is left of each election timeout, all on one scale, so that the shortest runs out first.
+/// The rings show what is left of each election timeout, all on one scale, so that the shortest
+/// runs out first.
 fn timers(model: &Model) {
     let cluster = model.cluster();
     let members = cluster.members().into_iter();

@@ -203,7 +203,8 @@ fn by_letter(handle: &ModelHandle, letter: &str, shift: bool) -> Option<Action> 
     })
 }
 
-/// Whether arrow keys go from message to message: a message is selected, or their group has the focus.
+/// Whether arrow keys go from message to message: a message is selected, or their group has the
+/// focus.
 fn on_messages(model: &Model) -> bool {
     let focused = dom::focused().is_some_and(|element| element.id() == "messages");
     focused || matches!(model.focus.selection, Some(Selection::Message(_)))

@@ -1,4 +1,5 @@
-//! What the page keeps in the browser: the address of what is shown, the last runs, the steps that are done, the language.
+//! What the page keeps in the browser: the address of what is shown, the last runs, the steps that
+//! are done, the language.
 
 use core::cell::RefCell;
 
@@ -85,8 +86,9 @@ pub(crate) fn earlier() -> Vec<Earlier> {
     runs.collect()
 }
 
-/// Writes the address of what is shown into the address bar, and all else into the browser's storage. Another lesson, step
-/// or run is a new entry of the browser's history, so that its Back button leads to the one before.
+/// Writes the address of what is shown into the address bar, and all else into the browser's
+/// storage. Another lesson, step or run is a new entry of the browser's history, so that its Back
+/// button leads to the one before.
 pub(crate) fn keep(handle: &ModelHandle) {
     merge_progress(&mut handle.write());
     let model = handle.read();

@@ -1,5 +1,6 @@
-//! The message that the page shows after a panic, or when its memory is full. The module cannot run after
-//! that, so the text and a link to the run wait in the document, and `www/start.js` shows them.
+//! The message that the page shows after a panic, or when its memory is full. The module cannot run
+//! after that, so the text and a link to the run wait in the document, and `www/start.js` shows
+//! them.
 
 use otterkeeper_web_model::state::Model;
 use wasm_bindgen::JsValue;

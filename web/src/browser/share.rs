@@ -17,8 +17,8 @@ use crate::browser::{export, history, js};
 use crate::live;
 use crate::model_handle::ModelHandle;
 
-/// Copies a link to the present moment, and puts it into the address bar. A run that is too long for a link
-/// is saved as a file.
+/// Copies a link to the present moment, and puts it into the address bar. A run that is too long
+/// for a link is saved as a file.
 pub(crate) fn share(handle: &ModelHandle) {
     copy_moment(handle, false);
 }

@@ -1,4 +1,5 @@
-//! Finds the clients of the chosen znode, which only the HTTP API knows: its watchers, and the address of its owner.
+//! Finds the clients of the chosen znode, which only the HTTP API knows: its watchers, and the
+//! address of its owner.
 
 use otterkeeper_api::clients::{Sessions, Watches};
 use otterkeeper_web_model::live::{Watchers, lineage};

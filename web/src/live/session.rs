@@ -58,7 +58,8 @@ fn new_session() -> Session {
     }
 }
 
-/// The time since the page was opened. It starts at one second, because time 0 stands for the beginning.
+/// The time since the page was opened. It starts at one second, because time 0 stands for the
+/// beginning.
 fn now() -> Time {
     let performance = web_sys::window().and_then(|window| window.performance());
     let ms = performance.map_or(0.0, |performance| performance.now());
@@ -210,7 +211,8 @@ fn hear(handle: &ModelHandle, event: Event) {
                 };
                 let is_search = matches!(purpose, Purpose::Search(..));
                 let asks = live.znodes.answered(purpose, result);
-                // A search gets thousands of answers, and is drawn with the cluster's reports until it ends.
+                // A search gets thousands of answers, and is drawn with the cluster's reports until
+                // it ends.
                 is_news = !is_search || !live.znodes.search.is_running();
                 if is_search {
                     live.znodes.searched_ms = now_ms();

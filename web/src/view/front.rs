@@ -1,5 +1,5 @@
-//! The first screen: the stage with the four actions, and below it the logs. With real nodes, a chart and the
-//! elections take their place. The ZooKeeper stage needs the room for itself.
+//! The first screen: the stage with the four actions, and below it the logs. With real nodes, a
+//! chart and the elections take their place. The ZooKeeper stage needs the room for itself.
 
 mod chart;
 pub(crate) mod elections;

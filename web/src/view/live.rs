@@ -1,5 +1,5 @@
-//! The page of the real cluster: its members on the stage, what has changed, a table of all members, and beside them what
-//! the visitor looks at. Every line comes from a member.
+//! The page of the real cluster: its members on the stage, what has changed, a table of all
+//! members, and beside them what the visitor looks at. Every line comes from a member.
 
 mod bar;
 mod login;

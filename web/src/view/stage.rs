@@ -1,5 +1,5 @@
-//! The stage: a headline above the picture of the raft or of the tree. The frame loop draws messages, bursts and timer arcs
-//! into the elements that stay empty here.
+//! The stage: a headline above the picture of the raft or of the tree. The frame loop draws
+//! messages, bursts and timer arcs into the elements that stay empty here.
 
 mod election;
 mod guests;

@@ -1,5 +1,6 @@
-//! The server of the packages. It is compiled twice: the first build counts how often each part runs while it serves clients,
-//! and the second is laid out by these counts (profile-guided optimization).
+//! The server of the packages. It is compiled twice: the first build counts how often each part
+//! runs while it serves clients, and the second is laid out by these counts (profile-guided
+//! optimization).
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,8 +49,8 @@ pub(crate) fn build_server() -> Result<PathBuf> {
     compile("build the server", "use", &merged)
 }
 
-/// Compiles the server with `-Cprofile-generate` or `-Cprofile-use`. The named target keeps build scripts out of this, and the
-/// encoded form of the flag lets the path have spaces.
+/// Compiles the server with `-Cprofile-generate` or `-Cprofile-use`. The named target keeps build
+/// scripts out of this, and the encoded form of the flag lets the path have spaces.
 fn compile(what: &str, subcommand: &str, profile: &Path) -> Result<PathBuf> {
     let profile = profile.to_str().context("the path is not Unicode")?;
     let (folder, target) = (crate::target("trained"), toolchain::host()?);

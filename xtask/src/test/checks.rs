@@ -1,4 +1,5 @@
-//! Checks of the source that run no test: formatting, lints, documentation and other targets. Each counts as one test.
+//! Checks of the source that run no test: formatting, lints, documentation and other targets. Each
+//! counts as one test.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -28,7 +29,8 @@ const SERVER: [&str; 7] = [
     "-p=otterkeeper-sim",
 ];
 
-/// Features follow from the packages that are compiled together, so the server and the client are also linted alone.
+/// Features follow from the packages that are compiled together, so the server and the client are
+/// also linted alone.
 pub(super) const LINTS: [Check; 6] = [
     ("clippy", |what| {
         clippy(what, &["--workspace", "--features=otterkeeper-web/draft"])
@@ -54,8 +56,8 @@ pub(super) const TARGETS: [Check; 3] = [
 /// These need programs from conda-forge, so `quick` leaves them out.
 pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("actionlint", actionlint)];
 
-/// Python and JavaScript files that this commit already had are older than their linters, and are left out,
-/// wherever they have moved since.
+/// Python and JavaScript files that this commit already had are older than their linters, and are
+/// left out, wherever they have moved since.
 const BEFORE_LINTERS: &str = "382689b";
 
 /// The names of all checks.
@@ -161,7 +163,8 @@ fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {
         ])
     };
     let (added, gone) = (changed("--diff-filter=A")?, changed("--diff-filter=D")?);
-    // Commit by commit, because a file that was also edited much no longer resembles its first version.
+    // Commit by commit, because a file that was also edited much no longer resembles its first
+    // version.
     let renames = ["--name-status", "--find-renames", "--diff-filter=R"];
     let since = format!("{BEFORE_LINTERS}..");
     let log = ["log", "--reverse", "--topo-order", "--format=", &since];
@@ -179,7 +182,8 @@ fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// The paths in `files`, and those that they were moved to. `renames` is the output of git's `--name-status`, oldest first.
+/// The paths in `files`, and those that they were moved to. `renames` is the output of git's
+/// `--name-status`, oldest first.
 fn with_later_names<'a>(files: &'a str, renames: &'a str) -> BTreeSet<&'a str> {
     let mut names: BTreeSet<&str> = files.lines().collect();
     for line in renames.lines() {

@@ -50,7 +50,8 @@ pub(super) fn server(checkout: &Path) -> Result<PathBuf> {
     Ok(binary)
 }
 
-/// Replaces the profiles at the end of a manifest by this version's, so that the dependencies in `target` are reused.
+/// Replaces the profiles at the end of a manifest by this version's, so that the dependencies in
+/// `target` are reused.
 fn use_current_profiles(manifest: &Path) -> Result<()> {
     const START: &str = "\n[profile.";
     let old = fs::read_to_string(manifest)?;

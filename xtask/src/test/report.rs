@@ -1,4 +1,5 @@
-//! The results of a run. Tests are kept by name, so the last line counts each once, however often it ran.
+//! The results of a run. Tests are kept by name, so the last line counts each once, however often
+//! it ran.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -109,7 +110,8 @@ impl Report {
         }
     }
 
-    /// Takes the result of a build or an installation. It is not a test, so it counts only if it failed.
+    /// Takes the result of a build or an installation. It is not a test, so it counts only if it
+    /// failed.
     pub(super) fn prepare<T>(&self, result: Result<T>) -> Option<T> {
         let fail = |error: &anyhow::Error| {
             self.fail(error.to_string().lines().next().unwrap_or_default(), error)
@@ -154,7 +156,8 @@ impl Report {
         self.results().durations.extend(durations);
     }
 
-    /// Prints the slowest tests and steps, the failures, the command to resume with, and the totals.
+    /// Prints the slowest tests and steps, the failures, the command to resume with, and the
+    /// totals.
     pub(crate) fn close(self, resume: Option<&str>) -> ExitCode {
         print_slowest("tests", self.results().durations.clone());
         print_slowest("steps", finished_steps());

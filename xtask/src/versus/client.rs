@@ -25,8 +25,9 @@ const AUTH: i32 = 100;
 pub(super) const PERSISTENT: i32 = 0;
 pub(super) const EPHEMERAL: i32 = 1;
 
-/// The xid of pings. ZooKeeper answers every ping with it. A ping that was sent with another xid stays in its
-/// count of open requests, and under load ZooKeeper stops reading from that connection.
+/// The xid of pings. ZooKeeper answers every ping with it. A ping that was sent with another xid
+/// stays in its count of open requests, and under load ZooKeeper stops reading from that
+/// connection.
 const PING_XID: i32 = -2;
 
 /// A connection with a session of ZooKeeper's protocol.

@@ -1,4 +1,5 @@
-//! `cargo xtask versus --deployed`: uneven load on members that each have a disk of their own, in alternating rounds.
+//! `cargo xtask versus --deployed`: uneven load on members that each have a disk of their own, in
+//! alternating rounds.
 
 mod loads;
 
@@ -13,7 +14,8 @@ use super::results::{Contestant, conclude};
 use super::{Args, ready, warm_up};
 use crate::screen::say;
 
-/// Measures these servers, and prints a table. Returns whether Otterkeeper did every job without harming anyone.
+/// Measures these servers, and prints a table. Returns whether Otterkeeper did every job without
+/// harming anyone.
 pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     let mut contestants = Contestant::all(kinds, args);
     let (setup, certificates) = (setup(args)?, certificates()?);

@@ -22,7 +22,8 @@ use crate::screen::say;
 
 mod trees;
 
-/// Long enough for a server to notice that it is quiet, take its turn at a snapshot and free memory.
+/// Long enough for a server to notice that it is quiet, take its turn at a snapshot and free
+/// memory.
 const QUIET: Duration = Duration::from_secs(40);
 const START_LIMIT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(10);

@@ -1,7 +1,7 @@
-//! `cargo xtask versus --memory`: the resident memory that idle sessions, watches and znodes cost a server,
-//! and how long it takes to start, to open sessions, and to tell thousands of them of one change.
-//! Both servers are measured in the
-//! same run; Otterkeeper's figures have bounds, and the command fails when one is missed.
+//! `cargo xtask versus --memory`: the resident memory that idle sessions, watches and znodes cost a
+//! server, and how long it takes to start, to open sessions, and to tell thousands of them of one
+//! change. Both servers are measured in the same run; Otterkeeper's figures have bounds, and the
+//! command fails when one is missed.
 
 use core::time::Duration;
 use std::fs;
@@ -46,7 +46,8 @@ struct Results {
     bytes_per_znode: f64,
     fan_out_ms: Vec<f64>,
     sessions_s: f64,
-    /// All memory of the largest member with znodes of 100 B: right after the last was created, and once it is calm.
+    /// All memory of the largest member with znodes of 100 B: right after the last was created, and
+    /// once it is calm.
     busy_mib: f64,
     calm_mib: f64,
     /// From the kill of such a member until it answers a read.
@@ -156,7 +157,8 @@ fn settled(ensemble: &Ensemble) -> Result<()> {
     ready(ensemble)
 }
 
-/// Measures idle sessions, then watches, then one change that all sessions watch, at the first member.
+/// Measures idle sessions, then watches, then one change that all sessions watch, at the first
+/// member.
 fn connections(ensemble: &Ensemble, results: &mut Results) -> Result<()> {
     let pid = &ensemble.pids()[0];
     // The first clients touch memory that a server needs anyway.
@@ -260,7 +262,8 @@ fn znodes(ensemble: &Ensemble, results: &mut Results) -> Result<()> {
     Ok(())
 }
 
-/// Creates a million znodes of 100 B one by one. Measures all memory of the members, and then the start of a follower.
+/// Creates a million znodes of 100 B one by one. Measures all memory of the members, and then the
+/// start of a follower.
 fn large_tree(ensemble: &mut Ensemble, results: &mut Results) -> Result<()> {
     let keys = ZNODES.to_string();
     bench(

@@ -17,7 +17,8 @@ pub(super) const LOST: &str = "connections lost";
 /// The light reader's pause between two reads, and the pause before each load.
 const READ_PAUSE: Duration = Duration::from_millis(1);
 const SETTLE: Duration = Duration::from_secs(1);
-/// The light reader has the shortest session that the servers grant, so that it is the first to expire.
+/// The light reader has the shortest session that the servers grant, so that it is the first to
+/// expire.
 const READER_TIMEOUT_MS: u32 = 4_000;
 
 pub(super) fn is_harm((label, value): (&str, f64)) -> bool {
@@ -29,7 +30,8 @@ pub(super) fn is_shown(result: (&str, f64)) -> bool {
     is_harm(result) || ![ELECTIONS, LOST].contains(&result.0)
 }
 
-/// Runs a load beside a light reader at this server. Adds the reader's waits, and the members' peak memory.
+/// Runs a load beside a light reader at this server. Adds the reader's waits, and the members' peak
+/// memory.
 pub(super) fn beside_reader(
     pids: &[String],
     address: &str,

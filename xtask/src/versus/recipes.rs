@@ -1,4 +1,5 @@
-//! `cargo xtask versus --recipes`: queues, locks, caches and settings, with our clients and with Curator.
+//! `cargo xtask versus --recipes`: queues, locks, caches and settings, with our clients and with
+//! Curator.
 
 mod program;
 

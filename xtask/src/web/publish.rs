@@ -1,6 +1,6 @@
-//! Puts the page into the folder of a site. A link names the core that made it; the page of each core that
-//! was ever published there is kept in `cores/<name>`, and `cores.txt` lists them, so that a link still opens
-//! when the core has changed.
+//! Puts the page into the folder of a site. A link names the core that made it; the page of each
+//! core that was ever published there is kept in `cores/<name>`, and `cores.txt` lists them, so
+//! that a link still opens when the core has changed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -47,7 +47,8 @@ impl Addresses {
     }
 }
 
-/// Puts a built page into a folder. Other files there stay. `compress` writes the compressed copies of files.
+/// Puts a built page into a folder. Other files there stay. `compress` writes the compressed copies
+/// of files.
 pub(crate) fn publish(
     page: &Path,
     folder: &Path,

@@ -6,7 +6,8 @@ use super::time::{Span, Time};
 
 /// Fewer commands at once never wait: they would save too little.
 const FEW: u64 = 4;
-/// More commands at once never wait: their syncs cost little beside them, and the members work on them side by side.
+/// More commands at once never wait: their syncs cost little beside them, and the members work on
+/// them side by side.
 const MANY: u64 = 256;
 /// Late batches in a row after which the pause grows no more. It doubles with each.
 const MOST_LATE: u32 = 11;
@@ -14,8 +15,8 @@ const MOST_LATE: u32 = 11;
 /// The next batch, and what the earlier ones say about its size.
 #[derive(Clone, Debug)]
 pub(crate) struct Batch {
-    /// The most commands that were waiting or under way at once since the last batch left. Their clients will probably
-    /// write again.
+    /// The most commands that were waiting or under way at once since the last batch left. Their
+    /// clients will probably write again.
     expected: u64,
     /// Since when the oldest command waits.
     since: Option<Time>,
@@ -73,7 +74,8 @@ impl Batch {
         self.due
     }
 
-    /// Whether the waiting commands leave in this step. Each step must ask. No command waits for longer than `limit`.
+    /// Whether the waiting commands leave in this step. Each step must ask. No command waits for
+    /// longer than `limit`.
     pub(crate) fn leaves(&mut self, load: Load, limit: Span, now: Time) -> bool {
         if load.under_way == 0 {
             self.last.done.get_or_insert(now);
@@ -105,8 +107,8 @@ impl Batch {
         true
     }
 
-    /// Until when waiting pays: for one and a half times as long as the last batch took. Clients that need longer are
-    /// faster in several batches.
+    /// Until when waiting pays: for one and a half times as long as the last batch took. Clients
+    /// that need longer are faster in several batches.
     fn wait_until(&self, since: Time) -> Time {
         match self.last.done {
             Some(done) => since.max(done) + Span(done.since(self.last.left).times(3).0 / 2),
@@ -124,7 +126,8 @@ impl Batch {
         } else if waiting < self.expected {
             return true;
         } else if self.expected <= self.last.commands {
-            // Batches that keep growing prove nothing: their clients write without waiting for replies.
+            // Batches that keep growing prove nothing: their clients write without waiting for
+            // replies.
             self.late = self.late.saturating_sub(1);
         }
         false

@@ -1,5 +1,5 @@
-//! A persistent ordered map: a B+-tree of shared pages, copied on write. A clone costs one reference count,
-//! and two versions share every page that neither has changed.
+//! A persistent ordered map: a B+-tree of shared pages, copied on write. A clone costs one
+//! reference count, and two versions share every page that neither has changed.
 //!
 //! The keys lie behind pointers, so a binary search would miss the cache at each step. Instead,
 //! each page has an index with which a search reads a single key.
@@ -22,13 +22,14 @@ mod trie;
 const PAGE: usize = 64;
 /// A page with fewer items joins a neighbour, if both fit into one page.
 const SPARSE: usize = PAGE / 4;
-/// Two pages join if they have at most this many items together, so that the next insert does not split the
-/// page again.
+/// Two pages join if they have at most this many items together, so that the next insert does not
+/// split the page again.
 const JOINED: usize = PAGE / 4 * 3;
-/// The vectors of a page grow by this many items: pages are many and often full, so spare room would add up.
+/// The vectors of a page grow by this many items: pages are many and often full, so spare room
+/// would add up.
 const GROWTH: usize = 8;
-/// More levels of pages than any map has: sparse neighbours join, so that each level has a tenth of the pages below it or
-/// fewer.
+/// More levels of pages than any map has: sparse neighbours join, so that each level has a tenth of
+/// the pages below it or fewer.
 const HEIGHT: u32 = 10;
 /// The bits of a slot in a page.
 const SLOT_BITS: u32 = PAGE.ilog2();
@@ -106,8 +107,8 @@ enum Node<T> {
     Inner(Page<Branch<T>>),
 }
 
-/// A child page. The keys of the child are at least `least`; the first child of a page also holds smaller
-/// keys.
+/// A child page. The keys of the child are at least `least`; the first child of a page also holds
+/// smaller keys.
 #[derive(Clone)]
 struct Branch<T> {
     least: Least,
@@ -122,8 +123,8 @@ struct Least {
     rest: Arc<[u8]>,
 }
 
-/// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It holds the slot in the
-/// page of each level, the root's in the lowest bits.
+/// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It
+/// holds the slot in the page of each level, the root's in the lowest bits.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Position(pub(crate) u64);
 
@@ -321,8 +322,8 @@ impl<T: Item> Map<T> {
     }
 }
 
-/// An abandoned version of a map, which drops its pages a few at a time. The version may own many pages,
-/// whose items lie all over the memory.
+/// An abandoned version of a map, which drops its pages a few at a time. The version may own many
+/// pages, whose items lie all over the memory.
 #[derive(Clone)]
 pub(crate) struct Retired<T> {
     nodes: Vec<Arc<Node<T>>>,
@@ -437,7 +438,8 @@ fn insert<T: Item>(
             };
             left.weight = left.weight - branch.weight;
             if slot == 0 {
-                // The first bound is only an upper estimate until now; after the split it must be exact.
+                // The first bound is only an upper estimate until now; after the split it must be
+                // exact.
                 let first = page.remove(0);
                 page.insert(0, Branch::new(first.child));
             }
@@ -535,8 +537,8 @@ impl<T: Item> Page<Branch<T>> {
         self.rank(key, Ordering::is_le).saturating_sub(1)
     }
 
-    /// Repairs the page after a removal from the child at `slot`: drops an empty child, or joins a sparse
-    /// child with a neighbour.
+    /// Repairs the page after a removal from the child at `slot`: drops an empty child, or joins a
+    /// sparse child with a neighbour.
     fn rebalance(&mut self, slot: usize) {
         let len = |at: usize| self.items.get(at).map_or(PAGE, |branch| branch.child.len());
         let size = len(slot);

@@ -1,4 +1,5 @@
-//! The common beginning of two keys. Neighbouring paths share most of their bytes, so eight are compared at once.
+//! The common beginning of two keys. Neighbouring paths share most of their bytes, so eight are
+//! compared at once.
 
 /// How many bytes the two have in common at their beginning.
 #[inline]

@@ -1,5 +1,5 @@
-//! LEB128: numbers in as few bytes as they need, seven bits in each, the lowest first. Records of znodes, the history of
-//! changes and the commands in the log hold their numbers in this form.
+//! LEB128: numbers in as few bytes as they need, seven bits in each, the lowest first. Records of
+//! znodes, the history of changes and the commands in the log hold their numbers in this form.
 
 use alloc::vec::Vec;
 

@@ -318,7 +318,8 @@ impl Flaw {
     /// The bugs of code that is gone. They have no effect, but traces and links still name them.
     pub const RETIRED: &'static [Self] = &[Self::FoundingLevelForgotten, Self::LearnerBlocksChange];
 
-    /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.
+    /// Whether this is the planted flaw. Constant false in the server, which is built without
+    /// planted bugs.
     #[inline]
     #[doc(hidden)]
     pub fn is(self, planted: Option<Self>) -> bool {

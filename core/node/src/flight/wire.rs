@@ -1,12 +1,13 @@
-//! Bytes of flight recordings. A file may come from anywhere, so every input gives pieces and records or an error.
+//! Bytes of flight recordings. A file may come from anywhere, so every input gives pieces and
+//! records or an error.
 //!
 //! ```text
 //! file   = "OTTERFR" | version | piece ...      pieces are values of `flight::Piece`
 //! record = tag | time since the record before | fields
 //! ```
 //!
-//! A server writes a record for each message that it sends or receives. So a record of a message is made of numbers in
-//! as few bytes as they need, and a byte says which of its fields are not 0.
+//! A server writes a record for each message that it sends or receives. So a record of a message is
+//! made of numbers in as few bytes as they need, and a byte says which of its fields are not 0.
 
 use alloc::vec::Vec;
 
@@ -17,8 +18,8 @@ use crate::flight::{Header, Kind, Piece, Progress, Record, What};
 use crate::wire::codec::{append, body};
 use crate::wire::{WireError, format};
 
-/// The upper two bits of a tag say what a record is. Those of a message have the kind in the lower five bits, and `yes` in
-/// the one between.
+/// The upper two bits of a tag say what a record is. Those of a message have the kind in the lower
+/// five bits, and `yes` in the one between.
 const RECEIVED: u8 = 0;
 const SENT: u8 = 1 << 6;
 const DROPPED: u8 = 2 << 6;
@@ -36,7 +37,8 @@ pub const MAGIC: &[u8; 7] = b"OTTERFR";
 /// No record has more bytes.
 pub const LONGEST_RECORD: usize = 256;
 
-/// Appends a record. `elapsed` is the time since the record before, and for the first one of a block since 0.
+/// Appends a record. `elapsed` is the time since the record before, and for the first one of a
+/// block since 0.
 pub fn put_record(what: &What, elapsed: Span, out: &mut Vec<u8>) {
     match what {
         What::Received { from, header } => put_message(RECEIVED, *from, header, elapsed, out),

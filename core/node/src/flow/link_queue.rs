@@ -5,7 +5,8 @@ use alloc::collections::VecDeque;
 use crate::raft::message::Message as RaftMessage;
 use crate::wire::message::PeerMessage;
 
-/// Whether a message travels on the connection for data. The other one carries what must never wait for data.
+/// Whether a message travels on the connection for data. The other one carries what must never wait
+/// for data.
 #[must_use]
 pub const fn is_bulk(message: &PeerMessage) -> bool {
     match message {

@@ -27,8 +27,8 @@ impl SendBuffer {
         &self.bytes[self.taken..]
     }
 
-    /// Whether these bytes have had to wait. The node checked the session's lease when it made them, which is then too
-    /// long ago.
+    /// Whether these bytes have had to wait. The node checked the session's lease when it made
+    /// them, which is then too long ago.
     #[must_use]
     pub const fn is_backlog(&self) -> bool {
         self.was_blocked || self.is_postponed
@@ -46,14 +46,15 @@ impl SendBuffer {
         self.is_postponed = true;
     }
 
-    /// The socket has taken some bytes. Returns whether that shows a live client: only one that reads makes room in a
-    /// full socket.
+    /// The socket has taken some bytes. Returns whether that shows a live client: only one that
+    /// reads makes room in a full socket.
     pub fn took(&mut self, length: usize, limits: &Limits) -> bool {
         self.taken += length;
         mem::take(&mut self.is_blocked) && !limits.has_planted_bug(Flaw::BusyReaderExpires)
     }
 
-    /// The socket is full. What it has taken is freed, because the client may never catch up completely.
+    /// The socket is full. What it has taken is freed, because the client may never catch up
+    /// completely.
     pub fn block(&mut self, limits: &Limits) {
         (self.is_blocked, self.was_blocked) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;

@@ -1,8 +1,10 @@
-//! Work that many clients ask for at once, in portions, so that the node can take a step after each.
+//! Work that many clients ask for at once, in portions, so that the node can take a step after
+//! each.
 
 use alloc::collections::{BTreeSet, VecDeque};
 
-/// What is left of the present portion, and who waits for the next. Each waiter has a key `K`, and is woken through a `T`.
+/// What is left of the present portion, and who waits for the next. Each waiter has a key `K`, and
+/// is woken through a `T`.
 pub struct Turns<K, T> {
     portion: usize,
     left: usize,
@@ -33,7 +35,8 @@ impl<K: Ord + Copy, T> Turns<K, T> {
         0 < left
     }
 
-    /// Begins a new portion, and wakes as many waiters as it has room for. Returns whether there were any.
+    /// Begins a new portion, and wakes as many waiters as it has room for. Returns whether there
+    /// were any.
     pub fn renew(&mut self, mut wake: impl FnMut(T)) -> bool {
         self.left = self.portion;
         let (has_waiters, mut woken) = (!self.waiting.is_empty(), 0);

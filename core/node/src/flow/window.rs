@@ -1,5 +1,5 @@
-//! How much one client connection may have under way. While its window is full, the server takes no more of its
-//! requests, which slows that client and no other.
+//! How much one client connection may have under way. While its window is full, the server takes no
+//! more of its requests, which slows that client and no other.
 
 use alloc::collections::VecDeque;
 use alloc::rc::Rc;
@@ -165,8 +165,8 @@ impl Window {
         self.expected
     }
 
-    /// Whether the client is so far behind that it loses its connection. One reply does not count, so that every znode can
-    /// be read at every member.
+    /// Whether the client is so far behind that it loses its connection. One reply does not count,
+    /// so that every znode can be read at every member.
     #[must_use]
     pub const fn is_overrun(&self, unsent: usize) -> bool {
         self.limits.unsent < unsent.saturating_sub(self.longest_reply)

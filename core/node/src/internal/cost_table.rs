@@ -120,8 +120,8 @@ impl Row {
         ) && self.large.contains(&Dimension::Ephemerals)
     }
 
-    /// Runs the row on one member, at its limits divided by `divisor`. `measure` must call each step
-    /// that it is given once, and gets the step's counted work.
+    /// Runs the row on one member, at its limits divided by `divisor`. `measure` must call each
+    /// step that it is given once, and gets the step's counted work.
     pub fn run(&self, divisor: usize, measure: &mut dyn FnMut(&mut dyn FnMut() -> u64)) {
         let size = |dimension: Dimension| {
             if self.large.contains(&dimension) {

@@ -45,8 +45,8 @@ impl ChangeCheck<'_> {
         self.pending_removals(id, &wanted)
     }
 
-    /// Checks that member `id`, which allows the tree `share` bytes, would not stop writes by voting.
-    /// It is for new voters only: a replacement is never blocked.
+    /// Checks that member `id`, which allows the tree `share` bytes, would not stop writes by
+    /// voting. It is for new voters only: a replacement is never blocked.
     ///
     /// # Errors
     /// If it would lower the enforced limit to the size of today's tree, or below.

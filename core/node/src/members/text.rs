@@ -1,11 +1,12 @@
 //! ZooKeeper's text for members, as its `reconfig` takes it and `/zookeeper/config` shows it:
 //! `server.3=HOST:PORT:PORT:observer;[CLIENTHOST:]CLIENTPORT`.
 //!
-//! ZooKeeper's servers have a second port, for elections. Otterkeeper's members need none, but ZooKeeper's
-//! clients refuse a text in which both ports are equal. Some of those clients also connect to the addresses
-//! after the semicolon instead of those that they were given. So each client gets a text of its own, made
-//! from the one that the znodes hold. There an address for clients that an operator has named begins with the
-//! port for elections: `3888@zk1.example:2181`. Without one it is only the address that the member listens on.
+//! ZooKeeper's servers have a second port, for elections. Otterkeeper's members need none, but
+//! ZooKeeper's clients refuse a text in which both ports are equal. Some of those clients also
+//! connect to the addresses after the semicolon instead of those that they were given. So each
+//! client gets a text of its own, made from the one that the znodes hold. There an address for
+//! clients that an operator has named begins with the port for elections: `3888@zk1.example:2181`.
+//! Without one it is only the address that the member listens on.
 
 use alloc::format;
 use alloc::string::String;
@@ -22,16 +23,19 @@ const NAMED: char = '@';
 /// The clients that read the text of `/zookeeper/config`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reader {
-    /// Clients of ZooKeeper's protocol. They get the addresses that an operator has named for them, and none as long
-    /// as a voter has no such address: a client that follows the text would lose that voter.
+    /// Clients of ZooKeeper's protocol. They get the addresses that an operator has named for them,
+    /// and none as long as a voter has no such address: a client that follows the text would lose
+    /// that voter.
     ZooKeeper,
-    /// The client of ZooKeeper's protocol whose `reconfig` has made the text. It gets every named address.
+    /// The client of ZooKeeper's protocol whose `reconfig` has made the text. It gets every named
+    /// address.
     Reconfig,
     /// All other clients. They get the address of every member that serves ZooKeeper's clients.
     Otterkeeper,
 }
 
-/// An address that an operator has named for ZooKeeper's clients, in the form of [`Member::clients`].
+/// An address that an operator has named for ZooKeeper's clients, in the form of
+/// [`Member::clients`].
 #[must_use]
 pub fn named(address: &str) -> String {
     named_with_election_port(0, address)
@@ -81,8 +85,9 @@ fn joined(peers: &str, clients: &str) -> String {
     }
 }
 
-/// The text of a `reconfig` in which the addresses for clients count as named. An address that a member has
-/// already stays as it is, because a list of all members may repeat what `/zookeeper/config` shows.
+/// The text of a `reconfig` in which the addresses for clients count as named. An address that a
+/// member has already stays as it is, because a list of all members may repeat what
+/// `/zookeeper/config` shows.
 pub(crate) fn with_named_clients(text: &str, members: &Configuration) -> String {
     let rewrite = |piece: &str| {
         let line = piece.trim_end_matches([',', '\n']);
@@ -101,9 +106,9 @@ pub(crate) fn with_named_clients(text: &str, members: &Configuration) -> String 
     text.split_inclusive([',', '\n']).map(rewrite).collect()
 }
 
-/// Reads a change from the three texts of a `reconfig`, each of which may be empty: the joining members, the
-/// numbers of the leaving members, or all members. With the third, the other two are ignored. `None` if a
-/// text cannot be read.
+/// Reads a change from the three texts of a `reconfig`, each of which may be empty: the joining
+/// members, the numbers of the leaving members, or all members. With the third, the other two are
+/// ignored. `None` if a text cannot be read.
 #[must_use]
 pub fn parse(joining: &str, leaving: &str, all: &str) -> Option<Change> {
     let members = |text: &str| -> Option<Vec<Member>> {
@@ -212,8 +217,9 @@ mod tests {
         assert_eq!(parse("", "", &text), Some(Change::Replace(members)));
     }
 
-    /// What ZooKeeper 3.5 to 3.9 reads of a server's line, by the rules of its class `QuorumServer`: the address
-    /// for clients. An error is one that ends the program in some clients.
+    /// What ZooKeeper 3.5 to 3.9 reads of a server's line, by the rules of its class
+    /// `QuorumServer`: the address for clients. An error is one that ends the program in some
+    /// clients.
     fn quorum_server(value: &str) -> Result<Option<String>, &'static str> {
         let parts = |text: &str| {
             let behind = text

@@ -1,5 +1,6 @@
-//! The identities of a client connection: the address of its socket, identities that the driver has verified, and those
-//! that the client proves by auth requests. `service::acl` decides what an identity may do.
+//! The identities of a client connection: the address of its socket, identities that the driver has
+//! verified, and those that the client proves by auth requests. `service::acl` decides what an
+//! identity may do.
 
 use alloc::format;
 use alloc::string::String;
@@ -53,7 +54,8 @@ impl Identities {
         Response::Identities(self.all().iter().map(acl::named).collect())
     }
 
-    /// Adds what an auth request proves. A wrong password is no error, because it makes another identity.
+    /// Adds what an auth request proves. A wrong password is no error, because it makes another
+    /// identity.
     ///
     /// # Errors
     /// `AuthFailed` for a scheme that an auth request cannot prove, and beyond the limit.

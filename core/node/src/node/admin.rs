@@ -106,7 +106,8 @@ impl PendingAdmin {
         });
     }
 
-    /// Ends the changes whose entries a newly installed snapshot covers. Their results would never come.
+    /// Ends the changes whose entries a newly installed snapshot covers. Their results would never
+    /// come.
     pub(super) fn end_covered_changes(&mut self, clients: &mut Clients, replica: &mut Replica) {
         self.changes.retain(|&ticket, &tag| {
             let origin = clients.origin(ticket, replica);

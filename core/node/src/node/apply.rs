@@ -1,6 +1,7 @@
 //! Methods of [`Node`] that apply committed entries, and tell clients and operators what they did.
 //!
-//! Reusing the memory of a changed path (`spare_path`) saves 3.5 % of the instructions of `core/benches/step.rs`.
+//! Reusing the memory of a changed path (`spare_path`) saves 3.5 % of the instructions of
+//! `core/benches/step.rs`.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -35,8 +36,9 @@ enum Decoded<'a> {
 }
 
 impl Node {
-    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
-    /// reply to its client, so that no client sees new data before the event of its watch.
+    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go
+    /// out before the reply to its client, so that no client sees new data before the event of its
+    /// watch.
     pub(super) fn apply_committed(&mut self) {
         self.clients.match_watches(&mut self.replica);
         if self.applies_later {
@@ -239,7 +241,8 @@ impl Node {
         self.publish(index, applied);
     }
 
-    /// Tells clients and operators what an entry did: first the events of its changes, then the reply.
+    /// Tells clients and operators what an entry did: first the events of its changes, then the
+    /// reply.
     fn publish(&mut self, index: Index, applied: Applied) {
         let replica = &mut self.replica;
         debug_assert!(
@@ -290,7 +293,8 @@ impl Node {
                 number,
                 result,
             } => {
-                // A follower reports live sessions by messages that may be lost. The write itself cannot be lost.
+                // A follower reports live sessions by messages that may be lost. The write itself
+                // cannot be lost.
                 replica.touch(session);
                 if matches!(result, Ok(Response::Closed)) {
                     session_ended(session, false, replica);
@@ -326,7 +330,8 @@ impl Node {
         }
     }
 
-    /// A change of the members has come to its end. The client or the operator that asked for it gets the result.
+    /// A change of the members has come to its end. The client or the operator that asked for it
+    /// gets the result.
     fn change_ended(&mut self, asker: Asker, result: Result<Response, Error>) {
         let replica = &mut self.replica;
         match asker {
@@ -343,7 +348,8 @@ impl Node {
         }
     }
 
-    /// Changes of a mirrored ZooKeeper have been applied. The last ones bring its sessions, whose timeouts start now.
+    /// Changes of a mirrored ZooKeeper have been applied. The last ones bring its sessions, whose
+    /// timeouts start now.
     fn mirrored(&mut self, origin: Origin, result: Result<(), Error>) {
         let replica = &mut self.replica;
         if result.is_ok() && replica.leads.is_some() && !replica.machine.is_mirror() {
@@ -391,8 +397,8 @@ fn session_ended(session: SessionId, expired: bool, replica: &mut Replica) {
     }
 }
 
-/// Whether a debug build recomputes the digest at this index. That takes time in proportion to the size of the state, so a
-/// larger state is checked less often.
+/// Whether a debug build recomputes the digest at this index. That takes time in proportion to the
+/// size of the state, so a larger state is checked less often.
 fn is_digest_due(index: Index, machine: &Machine) -> bool {
     let size = machine.tree().count().max(256);
     index.0.is_multiple_of(size.next_power_of_two())

@@ -1,5 +1,6 @@
-//! The clients of a node: their connections, the session of each, their watches, and their requests on the way to a
-//! reply. The files below hold one concern each; those that add methods to [`Clients`] say so in their first line.
+//! The clients of a node: their connections, the session of each, their watches, and their requests
+//! on the way to a reply. The files below hold one concern each; those that add methods to
+//! [`Clients`] say so in their first line.
 
 mod attach;
 mod auth;
@@ -58,9 +59,11 @@ use crate::service::watch::Watches;
 
 #[derive(Clone)]
 pub(super) struct Clients {
-    /// Drawn at boot, so that a command of an earlier run of this node is not taken for one of this run.
+    /// Drawn at boot, so that a command of an earlier run of this node is not taken for one of this
+    /// run.
     incarnation: u64,
-    /// Number of the last command of this run that has no session yet. The state machine takes each number once.
+    /// Number of the last command of this run that has no session yet. The state machine takes each
+    /// number once.
     tickets: u64,
     conns: BTreeMap<ConnId, Conn>,
     /// The connection that serves each session.

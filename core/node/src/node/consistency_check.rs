@@ -1,6 +1,6 @@
-//! Compares the states of the members. At every so many entries each member sends the others the digest of its state. A
-//! member that differs from a majority halts, so that no client is served from a wrong state. If no digest has a
-//! majority, the right one is unknown, and all members halt.
+//! Compares the states of the members. At every so many entries each member sends the others the
+//! digest of its state. A member that differs from a majority halts, so that no client is served
+//! from a wrong state. If no digest has a majority, the right one is unknown, and all members halt.
 
 use alloc::collections::VecDeque;
 use core::mem;
@@ -15,7 +15,8 @@ use crate::wire::message::PeerMessage;
 
 /// Under load there are many marks within so many milliseconds, and only the first of them counts.
 const SPACING_MS: u64 = 100;
-/// Digests of each member that are kept. A member may be behind by so many marks and still be compared.
+/// Digests of each member that are kept. A member may be behind by so many marks and still be
+/// compared.
 const MARKS: usize = 16;
 
 type Marks = VecDeque<(Index, u64)>;
@@ -76,7 +77,8 @@ impl ConsistencyCheck {
         };
         let voters = replica.raft.voters();
         if voters.is_empty() {
-            // A new member applies entries before it gets the one that says which members there are.
+            // A new member applies entries before it gets the one that says which members there
+            // are.
             return;
         }
         let mut counts: LiteMap<u64, usize> = LiteMap::new();

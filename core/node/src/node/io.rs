@@ -1,4 +1,5 @@
-//! The inputs and outputs of a node. What a driver must do with them is on the first page of `otterkeeper-core`.
+//! The inputs and outputs of a node. What a driver must do with them is on the first page of
+//! `otterkeeper-core`.
 
 mod facts;
 
@@ -22,8 +23,8 @@ use crate::service::command::{LogCommand, Mirror, Reconfigure};
 use crate::service::machine::Machine;
 use crate::wire::message::PeerMessage;
 
-/// The content of the disk when a node starts. The server builds it from its log and snapshot, the simulator from its
-/// simulated disk. Everything is empty at the first start.
+/// The content of the disk when a node starts. The server builds it from its log and snapshot, the
+/// simulator from its simulated disk. Everything is empty at the first start.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Boot {
     /// The last durable term and vote.
@@ -108,7 +109,8 @@ pub enum NodeInput {
         /// The client's address. One of the form `IP:PORT` identifies the client by its IP address.
         address: String,
     },
-    /// The driver has verified an identity of a client, for example by SASL. It counts for later requests.
+    /// The driver has verified an identity of a client, for example by SASL. It counts for later
+    /// requests.
     ClientIdentified {
         /// The connection.
         conn: ConnId,
@@ -129,7 +131,8 @@ pub enum NodeInput {
         /// The connection.
         conn: ConnId,
     },
-    /// Clients whose requests were answered by `Node::read_at` or `Node::data_at` since the last step. This keeps their sessions alive.
+    /// Clients whose requests were answered by `Node::read_at` or `Node::data_at` since the last
+    /// step. This keeps their sessions alive.
     Touched {
         /// The connections in ascending order.
         conns: Vec<ConnId>,
@@ -145,8 +148,8 @@ pub enum NodeInput {
         /// The request.
         wish: Admin,
     },
-    /// The driver has answered a client's request itself, for example one that it could not decode. The reply waits until
-    /// all earlier requests of the connection are answered.
+    /// The driver has answered a client's request itself, for example one that it could not decode.
+    /// The reply waits until all earlier requests of the connection are answered.
     ReadyReply {
         /// The connection.
         conn: ConnId,
@@ -182,7 +185,8 @@ pub enum NodeInput {
         level: u32,
     },
     /// The members whose clocks are known to be wrong, each with the microseconds by which it is
-    /// ahead of the majority. A driver that sends [`NodeInput::PeerReports`] leaves this to the node.
+    /// ahead of the majority. A driver that sends [`NodeInput::PeerReports`] leaves this to the
+    /// node.
     WrongClocks(Vec<(NodeId, i64)>),
     /// The client on this connection speaks ZooKeeper's protocol. The last zxid of such a client
     /// does not cover the events that it has received, so its persistent watches replay nothing.
@@ -254,8 +258,8 @@ pub enum NodeInput {
     },
     /// The space on this member's disk. Report it about once a second.
     DiskSpace(DiskSpace),
-    /// The bytes that the tree, its frozen copies and the log may each use on this member, or `None`
-    /// without a limit. The voter with the smallest share limits the tree on all members.
+    /// The bytes that the tree, its frozen copies and the log may each use on this member, or
+    /// `None` without a limit. The voter with the smallest share limits the tree on all members.
     MemoryShare(Option<u64>),
     /// What is wrong with this member's files. Each report of damaged data causes one attempt to
     /// replace it with a snapshot, as soon as that fits on the disk.
@@ -305,15 +309,17 @@ pub enum Admin {
     },
     /// Give up the leadership transfer under way.
     CancelTransfer,
-    /// Change the members. `Done` comes when the new configuration is in force, or when the change has failed.
-    /// It needs a leader, and its outcome is unknown if that is lost before the request is applied.
+    /// Change the members. `Done` comes when the new configuration is in force, or when the change
+    /// has failed. It needs a leader, and its outcome is unknown if that is lost before the request
+    /// is applied.
     Reconfigure(Reconfigure),
-    /// Take over changes of the ZooKeeper that this cluster mirrors. `Done` comes when they are applied here.
+    /// Take over changes of the ZooKeeper that this cluster mirrors. `Done` comes when they are
+    /// applied here.
     Mirror(Mirror),
 }
 
-/// A task for the driver. Three kinds of outputs must keep their order: writes, snapshot parts, and everything for one
-/// client connection. All others may be carried out in any order.
+/// A task for the driver. Three kinds of outputs must keep their order: writes, snapshot parts, and
+/// everything for one client connection. All others may be carried out in any order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeOutput {
@@ -408,8 +414,8 @@ pub enum NodeOutput {
     },
 }
 
-/// A part of a snapshot on its way to disk. The parts of a snapshot come in order. The first part of another snapshot
-/// means that the unfinished one is given up.
+/// A part of a snapshot on its way to disk. The parts of a snapshot come in order. The first part
+/// of another snapshot means that the unfinished one is given up.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SavePart {
     /// The snapshot that the part belongs to.
@@ -418,7 +424,8 @@ pub struct SavePart {
     pub number: u32,
     /// The encoded part.
     pub bytes: Bytes,
-    /// Whether this is the last part. Then the file is synced and gets its name before `Saved` is reported.
+    /// Whether this is the last part. Then the file is synced and gets its name before `Saved` is
+    /// reported.
     pub last: bool,
 }
 
@@ -486,8 +493,8 @@ pub enum SnapshotStage {
 /// The result of [`Node::read_at`](super::Node::read_at).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReadNow {
-    /// The reply. Send it after everything that was emitted for the connection before, and name the connection in the
-    /// next `NodeInput::Touched`.
+    /// The reply. Send it after everything that was emitted for the connection before, and name the
+    /// connection in the next `NodeInput::Touched`.
     Now(Reply),
     /// The request must go to `handle`.
     Later,

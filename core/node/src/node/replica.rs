@@ -1,5 +1,5 @@
-//! What all parts of a node work on: the settings, the time, consensus, the replicated state as far as it is applied,
-//! and the outputs of the step under way.
+//! What all parts of a node work on: the settings, the time, consensus, the replicated state as far
+//! as it is applied, and the outputs of the step under way.
 
 mod health;
 pub(super) mod known_identities;
@@ -132,7 +132,8 @@ impl Replica {
         self.machine.initialised() && self.machine.features() < level
     }
 
-    /// The limit on what this node assembles itself: the leader's own commands, and a page of a list.
+    /// The limit on what this node assembles itself: the leader's own commands, and a page of a
+    /// list.
     pub(super) fn own_bytes(&self) -> usize {
         self.config.request_bytes.min(SHORT_REQUEST_BYTES) as usize
     }
@@ -154,8 +155,8 @@ impl Replica {
         }
     }
 
-    /// Reads a command that writes one znode; `None` for all others. The identities of its client are then the last known
-    /// ones.
+    /// Reads a command that writes one znode; `None` for all others. The identities of its client
+    /// are then the last known ones.
     pub(super) fn read_znode_write<'a>(&mut self, bytes: &'a [u8]) -> Option<ZnodeWrite<'a>> {
         let write = wire::read_znode_write(bytes)?;
         self.known_identities.find(write.ids).then_some(write)

@@ -1,6 +1,7 @@
-//! Snapshots of this node: taken here or pulled from a leader, and in both cases saved part by part, beside the
-//! writes of the log. A snapshot is a clone of the state machine, which shares its pages. Its parts are encoded when the
-//! disk or a peer asks for them, so that each step does a bounded piece of the work.
+//! Snapshots of this node: taken here or pulled from a leader, and in both cases saved part by
+//! part, beside the writes of the log. A snapshot is a clone of the state machine, which shares its
+//! pages. Its parts are encoded when the disk or a peer asks for them, so that each step does a
+//! bounded piece of the work.
 
 mod hold;
 mod offers;
@@ -168,7 +169,8 @@ struct Taking {
 }
 
 impl Taking {
-    /// Whether a part can be saved. The first waits until the log on disk reaches the snapshot, as a start expects.
+    /// Whether a part can be saved. The first waits until the log on disk reaches the snapshot, as
+    /// a start expects.
     fn has_next_part(&self, replica: &Replica) -> bool {
         self.cursor.is_some() && self.frozen.meta.last.index <= replica.raft.ready()
     }
@@ -230,7 +232,8 @@ impl Snapshots {
         }
     }
 
-    /// Does the next piece of work: begins a snapshot if the log has grown enough, saves a part, asks for a part.
+    /// Does the next piece of work: begins a snapshot if the log has grown enough, saves a part,
+    /// asks for a part.
     pub(super) fn step(&mut self, replica: &mut Replica) {
         self.take(None, replica);
         for _ in 0..policy::pace(replica).per_step {
@@ -281,7 +284,8 @@ impl Snapshots {
         let Some(trigger) = self.trigger(proposed, covered, replica) else {
             return;
         };
-        // The founding members are in no entry. A joining member would save, and later send, a snapshot without members.
+        // The founding members are in no entry. A joining member would save, and later send, a
+        // snapshot without members.
         let members = raft.configuration_at(replica.applied.index).members();
         if members.is_empty() {
             return;
@@ -309,7 +313,8 @@ impl Snapshots {
         });
     }
 
-    /// Compacts the log up to a snapshot. Some entries stay, for peers that are a little behind or are catching up.
+    /// Compacts the log up to a snapshot. Some entries stay, for peers that are a little behind or
+    /// are catching up.
     fn cut_log(&self, meta: SnapshotMeta, replica: &mut Replica) {
         let last = meta.last.index;
         let few = Index(last.0.saturating_sub(replica.config.keep_entries) + 1);
@@ -446,13 +451,14 @@ impl Snapshots {
         self.pull(replica);
     }
 
-    /// Whether the disk has this node's term, which a request states, and keeps up with the parts. If not, its report
-    /// causes the next step.
+    /// Whether the disk has this node's term, which a request states, and keeps up with the parts.
+    /// If not, its report causes the next step.
     fn may_pull(&self, replica: &Replica) -> bool {
         replica.raft.term_is_durable() && self.issued.0 - self.saved.0 < PARTS_UNSAVED
     }
 
-    /// Asks for the next part when that is due. A snapshot that this node's log has overtaken is given up.
+    /// Asks for the next part when that is due. A snapshot that this node's log has overtaken is
+    /// given up.
     fn pull(&mut self, replica: &mut Replica) {
         let overtaken = |receiving: &Receiving| receiving.meta.last.index <= replica.applied.index;
         if self.receiving.as_ref().is_some_and(overtaken) {
@@ -486,7 +492,8 @@ impl Snapshots {
         replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
-    /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole window takes too long.
+    /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole
+    /// window takes too long.
     pub(super) fn part_received(&mut self, part: Part) {
         if self.is_receiving() && self.arrived.len() < 2 * WINDOW {
             self.arrived.push_back(part);
@@ -556,7 +563,8 @@ impl Snapshots {
         replica.out.push(save);
     }
 
-    /// Replaces the state by the received snapshot, which is durable and in force. Returns false if there is none.
+    /// Replaces the state by the received snapshot, which is durable and in force. Returns false if
+    /// there is none.
     pub(super) fn install(&mut self, meta: &SnapshotMeta, replica: &mut Replica) -> bool {
         let Some(Receiving {
             state: Incoming::Installing(rebuild),
@@ -590,8 +598,8 @@ impl Snapshots {
         true
     }
 
-    /// The snapshot that this member should complain about. A complaint outlasts a successful second
-    /// attempt for long enough to reach the sender.
+    /// The snapshot that this member should complain about. A complaint outlasts a successful
+    /// second attempt for long enough to reach the sender.
     pub(super) fn rejection(&self, replica: &Replica) -> Option<(NodeId, Index)> {
         let is_recent = replica.now < self.health.rejected_at + COMPLAIN_FOR;
         let rejected = self.health.rejected;

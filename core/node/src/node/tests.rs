@@ -1,5 +1,5 @@
-//! A cluster of one member with a perfect disk, for tests of what clients see: every reply and event, and the end of
-//! each connection, in the order in which they go out.
+//! A cluster of one member with a perfect disk, for tests of what clients see: every reply and
+//! event, and the end of each connection, in the order in which they go out.
 
 mod applying;
 mod cost;
@@ -345,8 +345,8 @@ fn a_change_that_is_too_long_is_refused_and_the_connection_stays() {
     assert!(set(9_900).is_ok());
 }
 
-/// When a new session names the old one of its client, nothing of the old one is left once the new one is open
-/// (CURATOR-604).
+/// When a new session names the old one of its client, nothing of the old one is left once the new
+/// one is open (CURATOR-604).
 #[test]
 fn a_session_takes_over_from_its_owners_old_one() {
     let mut alone = Alone::new();
@@ -381,8 +381,9 @@ fn a_session_takes_over_from_its_owners_old_one() {
     assert_eq!(gone, Err(Error::NoNode));
 }
 
-/// A client attaches to its session by id and password. The last connection has the session, and the one before is closed.
-/// With a wrong password or after the end of the session, the client learns that the session has expired.
+/// A client attaches to its session by id and password. The last connection has the session, and
+/// the one before is closed. With a wrong password or after the end of the session, the client
+/// learns that the session has expired.
 #[test]
 fn traps_2_and_24_a_session_moves_to_the_last_connection() {
     let mut alone = Alone::new();
@@ -470,8 +471,8 @@ fn opening(ticket: u64) -> Bytes {
     })
 }
 
-/// An unreadable entry halts every member that applies it, so one member that forwards nonsense could stop all of them.
-/// A leader takes neither an unreadable command nor those after it.
+/// An unreadable entry halts every member that applies it, so one member that forwards nonsense
+/// could stop all of them. A leader takes neither an unreadable command nor those after it.
 #[test]
 fn an_unreadable_forwarded_command_halts_no_member() {
     let cut_short = opening(9).slice(..opening(9).len() - 1);
@@ -511,7 +512,8 @@ fn no_more_streams_are_kept_than_the_limit() {
     for member in 2..100 {
         assert!(taken(&mut alone, member, 7, 0));
     }
-    // The members that were heard last go on. A forgotten one must start again, which makes the leader forget another.
+    // The members that were heard last go on. A forgotten one must start again, which makes the
+    // leader forget another.
     assert!(taken(&mut alone, 98, 7, 1));
     assert!(!taken(&mut alone, 50, 7, 1));
     assert!(!taken(&mut alone, 99, 7, 1));

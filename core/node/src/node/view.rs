@@ -27,14 +27,16 @@ pub struct View<'a> {
 }
 
 impl Node {
-    /// A look at the node, for the page, metrics and tests. The driver does not decide anything by it.
+    /// A look at the node, for the page, metrics and tests. The driver does not decide anything by
+    /// it.
     #[must_use]
     pub fn view(&self) -> View<'_> {
         View { node: self }
     }
 
-    /// Whether this replica may use a link to this node under this number. Both ends of a link ask this before they use
-    /// it. `since` is the other end's [`View::configuration_index`]; 0 for an empty node.
+    /// Whether this replica may use a link to this node under this number. Both ends of a link ask
+    /// this before they use it. `since` is the other end's [`View::configuration_index`]; 0 for an
+    /// empty node.
     ///
     /// # Errors
     /// The reason, with the remedy.
@@ -84,7 +86,8 @@ impl<'a> View<'a> {
     #[must_use]
     pub fn outage(&self) -> Option<Outage> {
         let replica = &self.node.replica;
-        // Existing clients are kept through an election and a short lag, but new ones should go elsewhere.
+        // Existing clients are kept through an election and a short lag, but new ones should go
+        // elsewhere.
         let leaderless = replica.raft.leader().is_none().then_some(Outage::NoLeader);
         let starting = replica.lag.is_starting().then_some(Outage::Behind);
         let lasting = self.node.clients.outage(replica);
@@ -121,8 +124,8 @@ impl<'a> View<'a> {
         self.node.replica.config.replica
     }
 
-    /// The servers that would become members for the first time by this request, with their addresses. Empty if the
-    /// client on this connection may not change the members.
+    /// The servers that would become members for the first time by this request, with their
+    /// addresses. Empty if the client on this connection may not change the members.
     #[must_use]
     pub fn new_members(&self, conn: ConnId, request: &Reconfig) -> Vec<(NodeId, String)> {
         self.node
@@ -198,7 +201,8 @@ impl<'a> View<'a> {
         self.node.replica.raft.snapshot()
     }
 
-    /// When the election timer was started and when it runs out. A leader uses it to check that a majority still hears it.
+    /// When the election timer was started and when it runs out. A leader uses it to check that a
+    /// majority still hears it.
     #[must_use]
     pub fn election_timer(&self) -> (Time, Time) {
         self.node.replica.raft.election_timer()
@@ -270,13 +274,15 @@ impl<'a> View<'a> {
         self.node.unfitness(self.id()).collect()
     }
 
-    /// Whether the driver should start this node again from its files, because its memory is corrupt.
+    /// Whether the driver should start this node again from its files, because its memory is
+    /// corrupt.
     #[must_use]
     pub fn should_reload(&self) -> bool {
         self.node.should_reload()
     }
 
-    /// This member's leader and what to tell it, unless this member leads or has no leader priority.
+    /// This member's leader and what to tell it, unless this member leads or has no leader
+    /// priority.
     #[must_use]
     pub fn candidacy(&self, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
         self.node.candidacy(is_stopping)
@@ -294,8 +300,8 @@ impl<'a> View<'a> {
         client_bytes(*self)
     }
 
-    /// Whether this member is the only voter and has applied its whole log, so that its state includes
-    /// every acknowledged write.
+    /// Whether this member is the only voter and has applied its whole log, so that its state
+    /// includes every acknowledged write.
     #[must_use]
     pub fn has_every_write(&self) -> bool {
         let configuration = self.configuration();
@@ -362,7 +368,8 @@ impl<'a> View<'a> {
         self.node.replica.raft.uncommitted_bytes()
     }
 
-    /// Encoded bytes of the committed entries that are not durable here, because the disk is behind.
+    /// Encoded bytes of the committed entries that are not durable here, because the disk is
+    /// behind.
     #[must_use]
     pub fn unapplied_bytes(&self) -> u64 {
         self.node.replica.raft.unapplied_bytes()
@@ -424,7 +431,8 @@ impl<'a> View<'a> {
         self.node.clients.held_events()
     }
 
-    /// Until when anything may be sent on a client connection; `None` if the node does not know the connection.
+    /// Until when anything may be sent on a client connection; `None` if the node does not know the
+    /// connection.
     #[must_use]
     pub fn session_lease(&self, conn: ConnId) -> Option<Time> {
         self.node.clients.lease_of(conn)
@@ -436,7 +444,8 @@ impl<'a> View<'a> {
         self.node.clients.views()
     }
 
-    /// The session of a client connection, or 0, and the identities that count for its next request.
+    /// The session of a client connection, or 0, and the identities that count for its next
+    /// request.
     #[must_use]
     pub fn client(&self, conn: ConnId) -> Option<(SessionId, &'a [Identity])> {
         self.node.clients.client(conn)
@@ -466,12 +475,12 @@ impl<'a> View<'a> {
         self.node.clients.is_read_only(&self.node.replica)
     }
 
-    /// The identities of a program at this address that the driver has `verified`, and those that it proves with
-    /// credentials, as on a client connection of its own.
+    /// The identities of a program at this address that the driver has `verified`, and those that
+    /// it proves with credentials, as on a client connection of its own.
     ///
     /// # Errors
-    /// `AuthFailed` if the credentials cannot be used, and `SessionClosedRequireSaslAuth` if the settings demand
-    /// others of all clients.
+    /// `AuthFailed` if the credentials cannot be used, and `SessionClosedRequireSaslAuth` if the
+    /// settings demand others of all clients.
     pub fn identities(
         &self,
         address: &str,

@@ -94,7 +94,8 @@ impl RaftConfig {
         transfer_time(self.retry, bytes)
     }
 
-    /// Whether this node has this planted bug. Constant false in the server, which is built without them.
+    /// Whether this node has this planted bug. Constant false in the server, which is built without
+    /// them.
     #[inline]
     pub(super) fn has_planted_bug(&self, bug: Flaw) -> bool {
         bug.is(self.planted) || bug.is(self.planted_later)
@@ -102,11 +103,12 @@ impl RaftConfig {
 }
 
 impl Raft {
-    /// Starts a node as a follower with the state that its disk held. `seed` feeds the election timeouts.
+    /// Starts a node as a follower with the state that its disk held. `seed` feeds the election
+    /// timeouts.
     ///
     /// # Errors
-    /// If no run leads to this state: entries are missing, terms fall, or a term is above the vote's. The
-    /// text says what to do.
+    /// If no run leads to this state: entries are missing, terms fall, or a term is above the
+    /// vote's. The text says what to do.
     pub fn new(
         config: &NodeConfig,
         vote: Vote,

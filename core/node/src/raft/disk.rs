@@ -1,9 +1,9 @@
-//! What of this node's memory is on its disk, and the messages that wait for the rest. A message leaves only
-//! when the facts that it states are durable.
+//! What of this node's memory is on its disk, and the messages that wait for the rest. A message
+//! leaves only when the facts that it states are durable.
 //!
-//! Each write in flight *claims* an index: once the write is reported, disk and memory are equal up to there.
-//! A claim speaks of the log as it is now, so a truncation lowers it. An example, with entries shown by their
-//! terms:
+//! Each write in flight *claims* an index: once the write is reported, disk and memory are equal up
+//! to there. A claim speaks of the log as it is now, so a truncation lowers it. An example, with
+//! entries shown by their terms:
 //!
 //! ```text
 //! index     1  2  3  4
@@ -11,8 +11,8 @@
 //! log       1  1  3       a leader of term 3 has replaced the end: write 7 claims 2, and the ack is dropped
 //! ```
 //!
-//! When write 7 is reported, the disk may still hold the old entries 3 and 4. Entry 3 of term 3 becomes
-//! durable by the write that holds it.
+//! When write 7 is reported, the disk may still hold the old entries 3 and 4. Entry 3 of term 3
+//! becomes durable by the write that holds it.
 // See docs/design-rules.md#withholding.
 
 use alloc::collections::VecDeque;
@@ -79,7 +79,8 @@ pub(super) enum Origin {
     Booted,
 }
 
-/// The facts that a message states, as the writes and entries that must be durable before it leaves.
+/// The facts that a message states, as the writes and entries that must be durable before it
+/// leaves.
 #[derive(Clone, Copy)]
 pub(super) struct DurableUpTo {
     write: WriteId,
@@ -166,8 +167,8 @@ impl Disk {
         facts.write <= self.reported && facts.index <= self.durable
     }
 
-    /// Returns the message if its facts are durable, else keeps it. Beyond `limit_bytes` the oldest messages
-    /// are dropped; peers repeat what is not answered.
+    /// Returns the message if its facts are durable, else keeps it. Beyond `limit_bytes` the oldest
+    /// messages are dropped; peers repeat what is not answered.
     pub(super) fn withhold(
         &mut self,
         to: NodeId,
@@ -194,8 +195,8 @@ impl Disk {
         None
     }
 
-    /// Takes the messages whose facts are durable. Of several acks to one leader only the highest is sent,
-    /// because it includes the others.
+    /// Takes the messages whose facts are durable. Of several acks to one leader only the highest
+    /// is sent, because it includes the others.
     pub(super) fn release(&mut self) -> Vec<(NodeId, Message)> {
         let mut released: Vec<(NodeId, Message)> = Vec::new();
         if !self
@@ -272,7 +273,8 @@ impl Disk {
         }
     }
 
-    /// Notes that the log has lost its entries from `from` on. What will stand there is not on the disk yet.
+    /// Notes that the log has lost its entries from `from` on. What will stand there is not on the
+    /// disk yet.
     pub(super) fn truncated(&mut self, from: Index) {
         let kept = from.prev();
         self.durable = self.durable.min(kept);
@@ -291,7 +293,8 @@ impl Disk {
         self.keep(|withheld| withheld.facts.index < from);
     }
 
-    /// Has the next write put a snapshot in force. A snapshot that replaces the log takes precedence.
+    /// Has the next write put a snapshot in force. A snapshot that replaces the log takes
+    /// precedence.
     pub(super) fn cut(&mut self, cut: Cut) {
         let replaces = |cut: &Cut| cut.origin != Origin::Own;
         if replaces(&cut) || !self.cut.as_ref().is_some_and(replaces) {
@@ -304,8 +307,8 @@ impl Disk {
         self.cut.is_some() || self.in_flight.iter().any(|write| write.cut.is_some())
     }
 
-    /// Notes that a received snapshot has replaced the log, which ends at `last` and is on the disk. Older
-    /// claims spoke of the log before.
+    /// Notes that a received snapshot has replaced the log, which ends at `last` and is on the
+    /// disk. Older claims spoke of the log before.
     pub(super) fn replaced(&mut self, last: Index) {
         self.durable = last;
         self.handed = last;
@@ -320,8 +323,8 @@ impl Disk {
         self.vote_is_new || self.cut.is_some() || self.handed < last
     }
 
-    /// Begins a write that extends the disk's log to `last`. Returns its number, whether it must hold the
-    /// vote, and the snapshot that it puts in force.
+    /// Begins a write that extends the disk's log to `last`. Returns its number, whether it must
+    /// hold the vote, and the snapshot that it puts in force.
     pub(super) fn begin(&mut self, last: Index, now: Time) -> (WriteId, bool, Option<Cut>) {
         let id = self.next;
         self.next = id.next();
@@ -336,8 +339,8 @@ impl Disk {
         (id, core::mem::take(&mut self.vote_is_new), cut)
     }
 
-    /// Takes the report that every write up to `id` is durable. Returns the snapshots that are in force by
-    /// it.
+    /// Takes the report that every write up to `id` is durable. Returns the snapshots that are in
+    /// force by it.
     pub(super) fn reported(&mut self, id: WriteId) -> Vec<Cut> {
         let mut cuts = Vec::new();
         while let Some(write) = self.in_flight.pop_front_if(|write| write.id <= id) {

@@ -1,5 +1,5 @@
-//! Invariants of one node, checked after every step in tests and in the simulator. A node that breaks one
-//! halts, because the rest of its state may be wrong too.
+//! Invariants of one node, checked after every step in tests and in the simulator. A node that
+//! breaks one halts, because the rest of its state may be wrong too.
 
 use alloc::format;
 use alloc::string::String;

@@ -1,4 +1,5 @@
-//! What only a leader keeps: the progress of its peers, its heartbeat rounds and the reads that wait for one.
+//! What only a leader keeps: the progress of its peers, its heartbeat rounds and the reads that
+//! wait for one.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -25,7 +26,8 @@ pub(super) struct Leadership {
     pub(super) released: Index,
     pub(super) batch: Batch,
     pub(super) timing: Timing,
-    /// The other members, and removed members that may not know of their removal. In ascending order.
+    /// The other members, and removed members that may not know of their removal. In ascending
+    /// order.
     pub(super) peers: Vec<Progress>,
     /// When the next heartbeat is due.
     heartbeat_due: Time,
@@ -33,8 +35,8 @@ pub(super) struct Leadership {
     pub(super) sent_timeout_now: bool,
     /// Whether a heartbeat round goes out at the end of this step.
     pub(super) round_requested: bool,
-    /// Numbers and send times of recent rounds, in ascending order. Rounds that followed each other closely
-    /// are left out.
+    /// Numbers and send times of recent rounds, in ascending order. Rounds that followed each other
+    /// closely are left out.
     rounds: VecDeque<(u64, Time)>,
     /// Read index requests that wait, in ascending order of round and index.
     pub(super) waiting_reads: VecDeque<WaitingRead>,
@@ -139,7 +141,8 @@ impl Leadership {
         }
     }
 
-    /// What each voter has reached: `own` for this leader, else what `of` takes from the peer's progress.
+    /// What each voter has reached: `own` for this leader, else what `of` takes from the peer's
+    /// progress.
     pub(super) fn reached<T: Ord + Copy + Default>(
         &self,
         own: (NodeId, T),
@@ -152,8 +155,8 @@ impl Leadership {
         }
     }
 
-    /// Notes that a round goes out. The next heartbeat counts from the moment when this one was due, so that
-    /// late steps do not bring the timers of several nodes into phase.
+    /// Notes that a round goes out. The next heartbeat counts from the moment when this one was
+    /// due, so that late steps do not bring the timers of several nodes into phase.
     pub(super) fn begin_round(&mut self, round: u64, config: &RaftConfig, now: Time) {
         let spacing = config.heartbeat.0 / ROUNDS_PER_HEARTBEAT;
         let newest = self.rounds.back().map(|(_, sent)| *sent);

@@ -1,6 +1,6 @@
-//! The entries in memory, in chunks that clones share. Every entry carries the number of bytes and the
-//! rolling hash up to it. Limits and the digest therefore need no pass over the log, and a truncation
-//! restores them. A lean node has no such hash.
+//! The entries in memory, in chunks that clones share. Every entry carries the number of bytes and
+//! the rolling hash up to it. Limits and the digest therefore need no pass over the log, and a
+//! truncation restores them. A lean node has no such hash.
 
 use alloc::format;
 use alloc::string::String;
@@ -96,8 +96,8 @@ impl Log {
         Self::empty_after(base, stamp, is_hashed)
     }
 
-    /// The log that the disk held. `true` if its entries were dropped, because they end before the snapshot
-    /// or differ from it at its index (compare hashicorp/raft#697).
+    /// The log that the disk held. `true` if its entries were dropped, because they end before the
+    /// snapshot or differ from it at its index (compare hashicorp/raft#697).
     pub(super) fn boot(
         snapshot: Option<&SnapshotMeta>,
         entries: Vec<Entry>,
@@ -187,8 +187,8 @@ impl Log {
         self.last_sum.bytes - self.sum_at(index).bytes
     }
 
-    /// The first entry of the longest tail up to `last` that fits into this many bytes; the index after
-    /// `last` if that entry alone does not fit.
+    /// The first entry of the longest tail up to `last` that fits into this many bytes; the index
+    /// after `last` if that entry alone does not fit.
     pub(super) fn tail(&self, last: Index, limit_bytes: u64) -> Index {
         let end = self.sum_at(last).bytes;
         let (mut low, mut high) = (self.base.index.0, last.min(self.last.index).0);
@@ -233,8 +233,9 @@ impl Log {
         self.id_at(id.index) == Some(id)
     }
 
-    /// The last entry at or below `index` whose term is at most `term`: the last one that a log can share
-    /// with another in which the entry at `index` is of `term`. The base, if no entry qualifies.
+    /// The last entry at or below `index` whose term is at most `term`: the last one that a log can
+    /// share with another in which the entry at `index` is of `term`. The base, if no entry
+    /// qualifies.
     pub(super) fn last_common(&self, index: Index, term: Term) -> LogId {
         // Terms never fall along the log, so the qualifying entries are a prefix.
         let (mut low, mut high) = (self.base.index.0, index.min(self.last.index).0);
@@ -366,7 +367,8 @@ impl Log {
         !self.stale.is_empty()
     }
 
-    /// Frees some of the dropped chunks: more than have been added since, or overload would pile them up.
+    /// Frees some of the dropped chunks: more than have been added since, or overload would pile
+    /// them up.
     pub(super) fn free_some(&mut self) {
         let added = self.last.index.0.saturating_sub(self.freed_at.0);
         self.freed_at = self.last.index;
@@ -460,8 +462,8 @@ fn hash(before: u64, entry: &Entry) -> u64 {
         .fold(state, |state, byte| mix(state, u64::from(*byte)))
 }
 
-/// Adds a word to a rolling hash. One multiplication a word is enough, because `Node::digest` mixes the
-/// result again.
+/// Adds a word to a rolling hash. One multiplication a word is enough, because `Node::digest` mixes
+/// the result again.
 const fn mix(state: u64, word: u64) -> u64 {
     let mixed = (state ^ word).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     mixed ^ (mixed >> 29)

@@ -1,6 +1,6 @@
-//! The configuration in force: the newest in the log, committed or not (Raft dissertation, section 4.1), and
-//! how a leader changes it. Configurations are kept from the last committed one on, and are truncated with
-//! the log. Which members a cluster should have is decided outside of Raft.
+//! The configuration in force: the newest in the log, committed or not (Raft dissertation, section
+//! 4.1), and how a leader changes it. Configurations are kept from the last committed one on, and
+//! are truncated with the log. Which members a cluster should have is decided outside of Raft.
 
 pub(super) mod quorum;
 
@@ -95,8 +95,8 @@ impl Membership {
         gone
     }
 
-    /// Drops the configurations that are not needed again: the log is committed up to `commit`, and snapshots
-    /// are taken at `applied` or later.
+    /// Drops the configurations that are not needed again: the log is committed up to `commit`, and
+    /// snapshots are taken at `applied` or later.
     pub(super) fn committed(&mut self, commit: Index, applied: Index) {
         self.in_force = self.in_force.max(self.place(commit));
         let old = self.place(applied.min(commit));
@@ -156,12 +156,12 @@ impl Raft {
         quorum
     }
 
-    /// Adds a configuration to the log of a leader. It is in force at once, and the next `flush` sends it.
-    /// Once a joint configuration is committed, the leader adds the one that it leads to.
+    /// Adds a configuration to the log of a leader. It is in force at once, and the next `flush`
+    /// sends it. Once a joint configuration is committed, the leader adds the one that it leads to.
     ///
-    /// A new leader first commits an entry of its own term. From then on, no member can win an election whose
-    /// log holds a change that an earlier leader did not finish, and so two changes never compete (compare
-    /// databendlabs/openraft#2051).
+    /// A new leader first commits an entry of its own term. From then on, no member can win an
+    /// election whose log holds a change that an earlier leader did not finish, and so two changes
+    /// never compete (compare databendlabs/openraft#2051).
     ///
     /// # Errors
     /// Why the configuration cannot be changed now.
@@ -200,8 +200,8 @@ impl Raft {
         Ok(self.append_configuration(configuration, out))
     }
 
-    /// Whether a learner has caught up with the leader's log, so that it may become a voter. Only the leader
-    /// knows.
+    /// Whether a learner has caught up with the leader's log, so that it may become a voter. Only
+    /// the leader knows.
     #[must_use]
     pub fn has_caught_up(&self, learner: NodeId) -> bool {
         let State::Leader(leadership) = &self.state else {
@@ -263,17 +263,18 @@ impl Raft {
         self.membership.list[self.membership.in_force].votes(id, replica)
     }
 
-    /// Whether this replica votes in a configuration that may turn out to be in force. A voter that an
-    /// uncommitted configuration leaves out may be needed to commit it (Raft dissertation, section 4.2.2).
+    /// Whether this replica votes in a configuration that may turn out to be in force. A voter that
+    /// an uncommitted configuration leaves out may be needed to commit it (Raft dissertation,
+    /// section 4.2.2).
     pub(super) fn may_vote(&self) -> bool {
         let RaftConfig { id, replica, .. } = *self.config;
         let mut possible = self.membership.possible(self.commit).iter();
         possible.any(|placed| placed.votes(id, replica))
     }
 
-    /// Checks whether this node may exchange messages with a data directory under this member number.
-    /// Both ends of a link check before they use it. `since` is the index of
-    /// the newest configuration that the other end knows, or 0.
+    /// Checks whether this node may exchange messages with a data directory under this member
+    /// number. Both ends of a link check before they use it. `since` is the index of the newest
+    /// configuration that the other end knows, or 0.
     ///
     /// # Errors
     /// Why not, with the remedy. A later check may succeed.
@@ -287,7 +288,8 @@ impl Raft {
         };
         // A node without a configuration, or with an older one than the other end, cannot judge.
         let is_behind = own.configuration.members().is_empty() || own.index < since;
-        // A removed member must still learn of its removal, as long as no other member has its number.
+        // A removed member must still learn of its removal, as long as no other member has its
+        // number.
         let was_removed =
             own.configuration.member(id).is_none() && self.membership.list.iter().any(is_it);
         if is_behind || possible.any(is_it) || was_removed {
@@ -313,7 +315,8 @@ impl Raft {
         })
     }
 
-    /// The peers that this node sends to: the other members of all configurations that may be in force.
+    /// The peers that this node sends to: the other members of all configurations that may be in
+    /// force.
     pub(crate) fn audience(&self) -> Vec<NodeId> {
         let possible = self.membership.possible(self.commit).iter();
         let members = possible.flat_map(|placed| placed.configuration.members());
@@ -324,8 +327,8 @@ impl Raft {
         ids
     }
 
-    /// Replicates to a removed member again that asks for votes. It has not received the configuration
-    /// without it.
+    /// Replicates to a removed member again that asks for votes. It has not received the
+    /// configuration without it.
     pub(super) fn notify_removed_member(&mut self, from: NodeId) {
         let was_member = |placed: &Placed| placed.configuration.member(from).is_some();
         if !self.membership.list.iter().any(was_member) {
@@ -353,7 +356,8 @@ impl Raft {
         self.reconfigured(out);
     }
 
-    /// Returns to the configuration before `from`, because the log has lost its entries from there on.
+    /// Returns to the configuration before `from`, because the log has lost its entries from there
+    /// on.
     pub(super) fn roll_back(&mut self, from: Index, out: &mut Vec<Effect>) {
         if !self
             .config
@@ -384,8 +388,8 @@ impl Raft {
         self.note(|| Note::Configured { index, joint }, out);
     }
 
-    /// Ends a joint phase whose configuration is committed. Any leader does so, because the one that began
-    /// the phase may be gone.
+    /// Ends a joint phase whose configuration is committed. Any leader does so, because the one
+    /// that began the phase may be gone.
     pub(super) fn finish_joint_phase(&mut self, out: &mut Vec<Effect>) {
         let configuration = self.membership.configuration();
         if !self.is_leader() || !configuration.is_joint() || self.refuses_for_transfer() {
@@ -400,8 +404,8 @@ impl Raft {
         }
     }
 
-    /// Steps down as a leader that is no voter once that configuration is committed. The others have received
-    /// the commit index in this step.
+    /// Steps down as a leader that is no voter once that configuration is committed. The others
+    /// have received the commit index in this step.
     pub(super) fn leave_when_removed(&mut self, out: &mut Vec<Effect>) {
         let committed = self.membership.index() <= self.commit;
         if self.is_leader() && committed && !self.is_voter() {

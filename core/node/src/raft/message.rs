@@ -1,5 +1,5 @@
-//! The messages between members, and the entries of the log, as types. `wire` turns them into bytes. The
-//! command in an entry is opaque to Raft.
+//! The messages between members, and the entries of the log, as types. `wire` turns them into
+//! bytes. The command in an entry is opaque to Raft.
 
 use alloc::vec::Vec;
 
@@ -12,14 +12,14 @@ use crate::base::varint;
 use crate::config::MAX_COUNTER;
 use crate::members::{Configuration, Member};
 
-/// One entry of the log. Its encoding belongs to the formats of the log and of messages between members
-/// (`wire::format`), so it changes only together with a new version of both.
+/// One entry of the log. Its encoding belongs to the formats of the log and of messages between
+/// members (`wire::format`), so it changes only together with a new version of both.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
     /// The entry's index, and the term of the leader that made it.
     pub id: LogId,
-    /// The timestamp: the leader's wall clock when it made the entry, but at least the previous timestamp.
-    /// Clients see this time in `Stat`, so that it is the same on every replica.
+    /// The timestamp: the leader's wall clock when it made the entry, but at least the previous
+    /// timestamp. Clients see this time in `Stat`, so that it is the same on every replica.
     // See docs/design-rules.md#clocks.
     pub stamp: Time,
     /// The content of the entry.
@@ -71,7 +71,8 @@ const fn with_length(length: usize) -> u64 {
 /// The content of an entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Payload {
-    /// Nothing. Each leader begins its term with such an entry, so that earlier ones can be committed.
+    /// Nothing. Each leader begins its term with such an entry, so that earlier ones can be
+    /// committed.
     Noop,
     /// A command of the service, encoded once where it entered the cluster.
     Command(Bytes),
@@ -79,8 +80,8 @@ pub enum Payload {
     Membership(Configuration),
 }
 
-/// The current term of a node and its vote in it. They are one record on disk, so that neither is there
-/// without the other.
+/// The current term of a node and its vote in it. They are one record on disk, so that neither is
+/// there without the other.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Vote {
     /// The current term.
@@ -100,12 +101,12 @@ pub struct SnapshotMeta {
     pub configuration: Configuration,
 }
 
-/// A message between members. `term` is the sender's current term, except in `PreVote` and a granting
-/// `PreVoteReply`: there it is the term that the election would have.
+/// A message between members. `term` is the sender's current term, except in `PreVote` and a
+/// granting `PreVoteReply`: there it is the term that the election would have.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// Asks whether the receiver would vote for the sender. It changes nothing at the receiver (Raft
-    /// dissertation, section 9.6).
+    /// Asks whether the receiver would vote for the sender. It changes nothing at the receiver
+    /// (Raft dissertation, section 9.6).
     PreVote {
         /// The term in which the candidate would campaign.
         term: Term,
@@ -182,8 +183,8 @@ pub enum Message {
         term: Term,
         /// The number of the heartbeat round.
         round: u64,
-        /// Whether the follower promises to vote for no other candidate within the shortest election timeout.
-        /// Leases rest on this promise.
+        /// Whether the follower promises to vote for no other candidate within the shortest
+        /// election timeout. Leases rest on this promise.
         promised: bool,
     },
     /// Offers a snapshot, because the entries that the follower needs have left the log.
@@ -229,8 +230,8 @@ pub enum Message {
         /// The number of the request. A follower never uses it twice.
         number: u64,
     },
-    /// Answer to `ReadIndex`. The index is committed, and a quorum has followed this leader after the
-    /// request.
+    /// Answer to `ReadIndex`. The index is committed, and a quorum has followed this leader after
+    /// the request.
     ReadIndexReply {
         /// The leader's term.
         term: Term,
@@ -315,9 +316,9 @@ impl Message {
         }
     }
 
-    /// Whether a correct member can have sent this message, judged by the message alone: its numbers are far
-    /// from overflow, its entries are contiguous and of no later term than the sender's, and its
-    /// configurations have voters.
+    /// Whether a correct member can have sent this message, judged by the message alone: its
+    /// numbers are far from overflow, its entries are contiguous and of no later term than the
+    /// sender's, and its configurations have voters.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let numbers = match self {

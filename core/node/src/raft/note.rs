@@ -1,5 +1,6 @@
-//! Transitions of Raft with their reasons, for people, the page and the checkers. No behaviour depends on a
-//! note. Apart from those of roles and of clocks, notes are made only if `NodeConfig::notes` is on.
+//! Transitions of Raft with their reasons, for people, the page and the checkers. No behaviour
+//! depends on a note. Apart from those of roles and of clocks, notes are made only if
+//! `NodeConfig::notes` is on.
 
 use serde::{Deserialize, Serialize};
 

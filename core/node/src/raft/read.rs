@@ -1,6 +1,6 @@
-//! Linearizable reads by read index (Raft dissertation, section 6.4). A node asks the leader which index its
-//! state must reach before it may answer. The leader names its commit index, once a heartbeat round that
-//! began after the request has confirmed that it still leads.
+//! Linearizable reads by read index (Raft dissertation, section 6.4). A node asks the leader which
+//! index its state must reach before it may answer. The leader names its commit index, once a
+//! heartbeat round that began after the request has confirmed that it still leads.
 //!
 //! All reads of one step share a request, and all requests that wait at the leader share a round.
 
@@ -17,9 +17,9 @@ use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::config::Flaw;
 
-/// The read index requests of this node, to one leader after another. Numbers begin at a random place at each
-/// start, so that a late answer to a request from before a restart answers nothing (compare
-/// etcd-io/etcd#20418).
+/// The read index requests of this node, to one leader after another. Numbers begin at a random
+/// place at each start, so that a late answer to a request from before a restart answers nothing
+/// (compare etcd-io/etcd#20418).
 #[derive(Clone)]
 pub(super) struct ReadIndexRequests {
     /// The last request. Its answer holds for all requests before it.
@@ -70,8 +70,9 @@ impl ReadIndexRequests {
 }
 
 impl Raft {
-    /// Requests a read index from the leader at the end of this step. The answer is `Effect::Confirmed` with
-    /// the returned number or a higher one. Without a leader, the request waits for one.
+    /// Requests a read index from the leader at the end of this step. The answer is
+    /// `Effect::Confirmed` with the returned number or a higher one. Without a leader, the request
+    /// waits for one.
     pub fn begin_read(&mut self, now: Time) -> u64 {
         self.now = self.now.max(now);
         self.read_index_requests.wanted = true;
@@ -116,10 +117,9 @@ impl Raft {
 
     /// Takes a read index request, which waits for a heartbeat round.
     pub(super) fn on_read_index(&mut self, from: NodeId, number: u64) {
-        // During a lease no round is needed. If the lease ends first, the next heartbeat confirms the
-        // request.
-        // A follower's request also shows that it was in this term after its reads began, as its
-        // answer to a heartbeat would. With the leader, that may be a quorum already.
+        // During a lease no round is needed. If the lease ends first, the next heartbeat confirms
+        // the request. A follower's request also shows that it was in this term after its reads
+        // began, as its answer to a heartbeat would. With the leader, that may be a quorum already.
         let is_either = |id| id == from || id == self.config.id;
         let is_confirmed = self.config.spares_messages && self.quorum().reached(is_either);
         let round = match self.lease() {

@@ -19,8 +19,8 @@ use crate::base::batch::Load;
 use crate::base::id::{Index, LogId, NodeId};
 use crate::config::Flaw;
 
-/// The most bytes of entries that a repeated probe carries again. On a slow link, copies of a longer
-/// one would queue up behind the first, and delay the entries after it.
+/// The most bytes of entries that a repeated probe carries again. On a slow link, copies of a
+/// longer one would queue up behind the first, and delay the entries after it.
 const REPEATED_PROBE_BYTES: u64 = 16 << 10;
 
 /// What a leader sends.

@@ -1,5 +1,5 @@
-//! Tests of Raft: the sentences of the Raft paper's figures 2 and 3, and what the paper leaves open. They run
-//! on a harness that carries messages between members and keeps a disk for each.
+//! Tests of Raft: the sentences of the Raft paper's figures 2 and 3, and what the paper leaves
+//! open. They run on a harness that carries messages between members and keeps a disk for each.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;

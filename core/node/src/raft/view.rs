@@ -28,11 +28,11 @@ pub struct PeerView {
     pub inflight: u32,
     /// Encoded bytes of the entries in flight. A probe is not counted.
     pub inflight_bytes: u64,
-    /// When the latest heartbeat round was sent that the peer has answered. Before the first answer, when it
-    /// became a peer.
+    /// When the latest heartbeat round was sent that the peer has answered. Before the first
+    /// answer, when it became a peer.
     pub answered: Time,
-    /// When the latest heartbeat round was sent that the peer has answered with a promise, which leases rest
-    /// on.
+    /// When the latest heartbeat round was sent that the peer has answered with a promise, which
+    /// leases rest on.
     pub promised: Option<Time>,
     /// When the peer was removed from the configuration; `None` for a member.
     pub left: Option<Time>,
@@ -152,7 +152,8 @@ impl Raft {
         self.log.entry(index)
     }
 
-    /// The entries from `index` on that lie in memory together. They can be read while this node changes.
+    /// The entries from `index` on that lie in memory together. They can be read while this node
+    /// changes.
     pub(crate) fn shared_entries(&self, index: Index) -> SharedEntries {
         self.log.shared_entries(index)
     }
@@ -174,8 +175,8 @@ impl Raft {
         self.log.tail(last, limit_bytes)
     }
 
-    /// Encoded bytes of the uncommitted entries. The number comes from the log itself, so that no counter can
-    /// drift.
+    /// Encoded bytes of the uncommitted entries. The number comes from the log itself, so that no
+    /// counter can drift.
     #[must_use]
     pub fn uncommitted_bytes(&self) -> u64 {
         self.log.bytes_after(self.commit)
@@ -223,7 +224,8 @@ impl Raft {
         self.membership.index()
     }
 
-    /// The configuration that was in force at `index`, which must not be below the snapshot in force.
+    /// The configuration that was in force at `index`, which must not be below the snapshot in
+    /// force.
     #[must_use]
     pub fn configuration_at(&self, index: Index) -> &Configuration {
         self.membership.at(index)
@@ -235,7 +237,8 @@ impl Raft {
         self.snapshot.as_ref()
     }
 
-    /// When the election timer started and when it runs out. For a leader, the same of its quorum check.
+    /// When the election timer started and when it runs out. For a leader, the same of its quorum
+    /// check.
     #[must_use]
     pub fn election_timer(&self) -> (Time, Time) {
         if self.is_leader() {

@@ -20,8 +20,8 @@ pub const SUPER: &str = "super";
 /// What an entry takes beside its scheme and its ID, in ZooKeeper's encoding.
 const ENTRY_BYTES: usize = 12;
 
-/// Checks a list and returns the form that is stored: without duplicates, and with an `auth` entry replaced
-/// by one entry for each authenticated identity of the client.
+/// Checks a list and returns the form that is stored: without duplicates, and with an `auth` entry
+/// replaced by one entry for each authenticated identity of the client.
 ///
 /// # Errors
 /// `InvalidAcl` for an empty list, an unknown scheme, or an id that its scheme does not allow.
@@ -87,8 +87,8 @@ fn distinct<T: Ord>(items: &[T]) -> impl Iterator<Item = &T> {
         .filter(move |item| items.len() == 1 || seen.insert(*item))
 }
 
-/// Whether a client with these identities has any of the `wanted` permissions. An empty list permits
-/// everything.
+/// Whether a client with these identities has any of the `wanted` permissions. An empty list
+/// permits everything.
 #[must_use]
 pub fn permits(list: &[Acl], ids: &[Identity], wanted: u32) -> bool {
     // Comparing the text of each entry with that of each identity would take long.
@@ -255,7 +255,8 @@ fn is_valid(scheme: &str, id: &str) -> bool {
     }
 }
 
-/// Whether a colon divides the id into two parts. As in Java's `split`, empty parts at the end do not count.
+/// Whether a colon divides the id into two parts. As in Java's `split`, empty parts at the end do
+/// not count.
 fn has_two_parts(id: &str) -> bool {
     id.trim_end_matches(':').split(':').count() == 2
 }

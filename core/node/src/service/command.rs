@@ -1,5 +1,5 @@
-//! Commands of the service, which the log holds, and their results. A command is encoded once, where it
-//! enters the cluster.
+//! Commands of the service, which the log holds, and their results. A command is encoded once,
+//! where it enters the cluster.
 //!
 //! The derived encoding of these types is version 1 of commands, which `tests/released/golden`
 //! pins. Later commands are marked `serde(skip)`, and `wire/command.rs` encodes them.
@@ -29,17 +29,17 @@ pub struct Origin {
     pub incarnation: u64,
     /// The number of the attachment on that member: 1, 2, 3, ... after each start.
     ///
-    /// The state machine runs `Open` and `Attach` only with a greater ticket than the last one of the same
-    /// incarnation, so that a repeated or delayed command changes nothing. Before `Init` no ticket is used
-    /// up.
+    /// The state machine runs `Open` and `Attach` only with a greater ticket than the last one of
+    /// the same incarnation, so that a repeated or delayed command changes nothing. Before `Init`
+    /// no ticket is used up.
     pub ticket: u64,
 }
 
 /// A command, the payload of a log entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum LogCommand {
-    /// Sets the constants of the cluster. The first leader proposes them before anything else, and only the
-    /// first `Init` counts.
+    /// Sets the constants of the cluster. The first leader proposes them before anything else, and
+    /// only the first `Init` counts.
     Init {
         /// The first members.
         members: Configuration,
@@ -47,12 +47,12 @@ pub enum LogCommand {
         secret: [u8; 32],
         /// The feature level of the replicated state.
         features: u32,
-        /// The greatest number of elements in a path. The limit is replicated, because all members must judge
-        /// paths alike.
+        /// The greatest number of elements in a path. The limit is replicated, because all members
+        /// must judge paths alike.
         max_depth: u32,
     },
-    /// Opens a session for a connection. The entry's index becomes the session's id and first epoch. The
-    /// command runs once for each origin, however often the log holds it.
+    /// Opens a session for a connection. The entry's index becomes the session's id and first
+    /// epoch. The command runs once for each origin, however often the log holds it.
     Open {
         /// The connection.
         origin: Origin,
@@ -61,8 +61,8 @@ pub enum LogCommand {
         /// An older session with its password, which ends first if the password is right.
         replaces: Option<(SessionId, Password)>,
     },
-    /// Attaches a session to another connection; the entry's index becomes the new epoch. An unknown session
-    /// or a wrong password changes nothing. The command runs once for each origin.
+    /// Attaches a session to another connection; the entry's index becomes the new epoch. An
+    /// unknown session or a wrong password changes nothing. The command runs once for each origin.
     Attach {
         /// The new connection.
         origin: Origin,
@@ -73,8 +73,8 @@ pub enum LogCommand {
         /// The newly agreed session timeout in milliseconds.
         timeout_ms: u32,
     },
-    /// A request of an attached connection. The request runs only if the session still has this epoch and
-    /// expects this number.
+    /// A request of an attached connection. The request runs only if the session still has this
+    /// epoch and expects this number.
     Write {
         /// The session.
         session: SessionId,
@@ -82,8 +82,8 @@ pub enum LogCommand {
         epoch: Index,
         /// The number of the request: 1, 2, 3, ... for each attachment.
         number: u64,
-        /// The identities of the connection when the request arrived. The log holds them, because all members
-        /// must judge permissions alike.
+        /// The identities of the connection when the request arrived. The log holds them, because
+        /// all members must judge permissions alike.
         ids: Vec<Identity>,
         /// The request itself.
         request: WriteRequest,
@@ -112,8 +112,9 @@ pub enum LogCommand {
         /// The index of the entry that asked for the change.
         change: Index,
     },
-    /// Takes over changes of the ZooKeeper that this cluster mirrors. The command runs once for each origin. Only the log
-    /// of a cluster that began as a mirror has it, which is feature level 2.
+    /// Takes over changes of the ZooKeeper that this cluster mirrors. The command runs once for
+    /// each origin. Only the log of a cluster that began as a mirror has it, which is feature
+    /// level 2.
     Mirror {
         /// The member that follows ZooKeeper, with a ticket as for `Open`.
         origin: Origin,
@@ -194,12 +195,15 @@ impl LogCommand {
     }
 }
 
-/// Changes of a mirrored ZooKeeper. A mirror that starts again sends all differences, so the changes hold whole znodes.
+/// Changes of a mirrored ZooKeeper. A mirror that starts again sends all differences, so the
+/// changes hold whole znodes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mirror {
-    /// The changes apply only if `/zookeeper/mirror` has this version, so that two that follow ZooKeeper do not mix.
+    /// The changes apply only if `/zookeeper/mirror` has this version, so that two that follow
+    /// ZooKeeper do not mix.
     pub version: i32,
-    /// The znodes that have changed, with `/zookeeper/mirror` among them. Without that znode the cluster stands on its own.
+    /// The znodes that have changed, with `/zookeeper/mirror` among them. Without that znode the
+    /// cluster stands on its own.
     pub changes: Vec<MirroredChange>,
 }
 
@@ -234,10 +238,11 @@ pub struct IdleSession {
     pub ms: u64,
 }
 
-/// A container that lost its last child, or a znode whose time to live has passed by the leader's clock.
+/// A container that lost its last child, or a znode whose time to live has passed by the leader's
+/// clock.
 ///
-/// Unlike ZooKeeper's, the command identifies the znode by its zxids, so that a znode that was created or
-/// changed meanwhile stays.
+/// Unlike ZooKeeper's, the command identifies the znode by its zxids, so that a znode that was
+/// created or changed meanwhile stays.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ExpiredZnode {
     /// The path of the znode.
@@ -248,8 +253,8 @@ pub struct ExpiredZnode {
     pub mzxid: Index,
 }
 
-/// A wanted change of the members. Applying it checks the change and makes it pending. The leader then
-/// carries the change out, and the reply comes at the end.
+/// A wanted change of the members. Applying it checks the change and makes it pending. The leader
+/// then carries the change out, and the reply comes at the end.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reconfigure {
     /// The change applies only if the configuration has this version; `None` for any version.
@@ -325,8 +330,8 @@ impl WriteRequest {
 /// The result of a command, for the node whose client waits for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Applied {
-    /// No reply is due: the command was `Init`, a repeat, or a write with an old epoch or an unexpected
-    /// number.
+    /// No reply is due: the command was `Init`, a repeat, or a write with an old epoch or an
+    /// unexpected number.
     Nothing,
     /// A session was opened, or attached to another connection.
     Attached {
@@ -345,7 +350,8 @@ pub enum Applied {
         /// The older session that this one replaced.
         replaced: Option<SessionId>,
     },
-    /// An `Attach` named an unknown session or a wrong password. The client gets `Response::Expired`.
+    /// An `Attach` named an unknown session or a wrong password. The client gets
+    /// `Response::Expired`.
     Refused {
         /// The connection that asked.
         origin: Origin,
@@ -370,8 +376,8 @@ pub enum Applied {
     },
     /// A change of the members is pending. The reply comes when the change ends.
     Pending(Asker),
-    /// A change of the members succeeded, was refused, or was given up. A successful reply holds the new data
-    /// of `/zookeeper/config`.
+    /// A change of the members succeeded, was refused, or was given up. A successful reply holds
+    /// the new data of `/zookeeper/config`.
     Reconfigured {
         /// The author of the change.
         asker: Asker,
@@ -392,15 +398,15 @@ pub enum Applied {
     },
 }
 
-/// A change of the tree, which may fire watches. The changes of a transaction have ZooKeeper's order: a
-/// znode's own change comes before `NodeChildrenChanged` of its parent.
+/// A change of the tree, which may fire watches. The changes of a transaction have ZooKeeper's
+/// order: a znode's own change comes before `NodeChildrenChanged` of its parent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Change {
     /// The kind of change.
     pub kind: EventKind,
     /// The path of the changed znode.
     pub path: String,
-    /// The znode's access control list at that moment: only clients that may read the znode are notified.
-    /// `None` if all clients may.
+    /// The znode's access control list at that moment: only clients that may read the znode are
+    /// notified. `None` if all clients may.
     pub acl: Option<Arc<[Acl]>>,
 }

@@ -1,5 +1,5 @@
-//! The state machine of the service: applies commands to znodes and sessions, and answers reads. Members that
-//! apply the same commands at the same indexes are in the same state.
+//! The state machine of the service: applies commands to znodes and sessions, and answers reads.
+//! Members that apply the same commands at the same indexes are in the same state.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -129,8 +129,8 @@ impl Machine {
         }
     }
 
-    /// Applies the command of the log entry at `index`, with the entry's timestamp. Every command gives a
-    /// result, also an invalid one. Changes of the tree are appended to `changes`.
+    /// Applies the command of the log entry at `index`, with the entry's timestamp. Every command
+    /// gives a result, also an invalid one. Changes of the tree are appended to `changes`.
     pub fn execute(
         &mut self,
         index: Index,
@@ -257,7 +257,8 @@ impl Machine {
         }
     }
 
-    /// Replaces the key of the session passwords, so that no existing session can be attached again.
+    /// Replaces the key of the session passwords, so that no existing session can be attached
+    /// again.
     pub(crate) fn replace_secret(&mut self, secret: [u8; 32]) {
         if let Some(constants) = &mut self.constants {
             constants.secret = secret;
@@ -309,11 +310,12 @@ impl Machine {
         op
     }
 
-    /// Answers a read from this state, for a session with these identities. The caller registers the watch:
-    /// after a successful read, and after an `exists` that fails with `NoNode`.
+    /// Answers a read from this state, for a session with these identities. The caller registers
+    /// the watch: after a successful read, and after an `exists` that fails with `NoNode`.
     ///
     /// # Errors
-    /// `NoNode`, `NoAuth`, or `BadArguments` for an empty path, and for an `exists` with a NUL in its path.
+    /// `NoNode`, `NoAuth`, or `BadArguments` for an empty path, and for an `exists` with a NUL in
+    /// its path.
     pub fn read(
         &self,
         session: SessionId,
@@ -363,7 +365,8 @@ impl Machine {
         })
     }
 
-    /// Metadata and data of the znode at `path`, for a client with these identities that wants any of these permissions.
+    /// Metadata and data of the znode at `path`, for a client with these identities that wants any
+    /// of these permissions.
     pub(crate) fn open_znode(
         &self,
         path: &str,
@@ -377,8 +380,8 @@ impl Machine {
         }
     }
 
-    /// Answers a list from this state, with a page of about `most_bytes`. Children that these identities may
-    /// not read come without data.
+    /// Answers a list from this state, with a page of about `most_bytes`. Children that these
+    /// identities may not read come without data.
     ///
     /// # Errors
     /// `NoNode` if the parent does not exist, `NoAuth` if the client may not read it.
@@ -413,8 +416,8 @@ impl Machine {
         Ok(Response::Page { znodes, stat, more })
     }
 
-    /// The session's own ephemeral znodes whose paths begin with this text. As in ZooKeeper, the text may end
-    /// within a path element, and a blank text matches every path.
+    /// The session's own ephemeral znodes whose paths begin with this text. As in ZooKeeper, the
+    /// text may end within a path element, and a blank text matches every path.
     fn own_ephemerals(&self, session: SessionId, prefix: &str) -> Vec<String> {
         let prefix = match prefix.trim() {
             "" | "/" => "",
@@ -470,15 +473,15 @@ impl Machine {
         &self.tree
     }
 
-    /// Abandons this version of the state. The caller drops its pages with `Retired::drop_pages`, a few at a
-    /// time, so that the end of a snapshot does not stall the node.
+    /// Abandons this version of the state. The caller drops its pages with `Retired::drop_pages`, a
+    /// few at a time, so that the end of a snapshot does not stall the node.
     #[must_use]
     pub fn retire(self) -> Retired {
         Retired(self.tree.retire())
     }
 
-    /// Whether the incremental digests match the state. This looks at everything, so only debug builds check
-    /// it now and then.
+    /// Whether the incremental digests match the state. This looks at everything, so only debug
+    /// builds check it now and then.
     #[must_use]
     pub fn is_digest_right(&self) -> bool {
         self.tree.is_digest_right() && self.sessions.is_digest_right()
@@ -594,7 +597,8 @@ impl Machine {
         }
     }
 
-    /// Runs a client's write, named by its session, its epoch and its number. Every write passes through here.
+    /// Runs a client's write, named by its session, its epoch and its number. Every write passes
+    /// through here.
     fn write(
         &mut self,
         moment: (Index, u64),
@@ -736,8 +740,8 @@ impl Machine {
         Transaction::new(&mut self.tree, changes, moment, (session, ids), max_depth)
     }
 
-    /// The session's password: a keyed hash of its id, which every member can check and no client can make.
-    /// `None` before `LogCommand::Init`.
+    /// The session's password: a keyed hash of its id, which every member can check and no client
+    /// can make. `None` before `LogCommand::Init`.
     fn password(&self, session: SessionId, salt: Option<NonZeroU64>) -> Option<Password> {
         self.keyed(session, salt)?
             .finalize()

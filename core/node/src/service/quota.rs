@@ -1,4 +1,5 @@
-//! Quotas as ZooKeeper stores them: the paths of their znodes, their texts, and whether a change fits.
+//! Quotas as ZooKeeper stores them: the paths of their znodes, their texts, and whether a change
+//! fits.
 
 #[doc(hidden)]
 pub mod lookup;
@@ -10,7 +11,8 @@ use core::fmt;
 use crate::request::Error;
 use crate::service::path::QUOTA;
 
-/// The last element of the znode that holds a quota, below `/zookeeper/quota` and the path of the subtree.
+/// The last element of the znode that holds a quota, below `/zookeeper/quota` and the path of the
+/// subtree.
 const LIMITS: &str = "/zookeeper_limits";
 /// The last element of the znode that holds the usage, beside the quota.
 const STATS: &str = "/zookeeper_stats";
@@ -114,8 +116,8 @@ impl fmt::Display for Limits {
 }
 
 impl Limits {
-    /// Reads a text such as `count=10,bytes=1000=;byteHardLimit=2000;countHardLimit=20`. A number that is
-    /// unreadable or -1 sets no limit.
+    /// Reads a text such as `count=10,bytes=1000=;byteHardLimit=2000;countHardLimit=20`. A number
+    /// that is unreadable or -1 sets no limit.
     #[must_use]
     pub fn parse(text: &[u8]) -> Self {
         let field = |name| field(text, name).filter(|limit| 0 <= *limit);
@@ -127,8 +129,8 @@ impl Limits {
 
     /// Checks a change that adds `more` to the usage.
     ///
-    /// As in ZooKeeper, replacing data by less data fails while the subtree stays over its quota; deleting
-    /// znodes always succeeds.
+    /// As in ZooKeeper, replacing data by less data fails while the subtree stays over its quota;
+    /// deleting znodes always succeeds.
     ///
     /// # Errors
     /// `QuotaExceeded` if a hard limit would be exceeded.
@@ -153,8 +155,8 @@ impl Limits {
     }
 }
 
-/// The number with this name in a text of `key=number` pairs, separated by commas or semicolons. Old clients
-/// wrote another `=` after the number. The last pair with the name counts.
+/// The number with this name in a text of `key=number` pairs, separated by commas or semicolons.
+/// Old clients wrote another `=` after the number. The last pair with the name counts.
 fn field(text: &[u8], name: &str) -> Option<i64> {
     let text = core::str::from_utf8(text).ok()?;
     let mut fields = text.split([',', ';']).rev().filter_map(|field| {

@@ -1,4 +1,5 @@
-//! The replicated state of sessions. The deadlines of sessions are the leader's own, see [`Deadlines`].
+//! The replicated state of sessions. The deadlines of sessions are the leader's own, see
+//! [`Deadlines`].
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -21,7 +22,8 @@ pub(crate) use answers::{Answers, Recall};
 pub use deadlines::Deadlines;
 pub(crate) use deadlines::with_grace;
 
-/// Incarnations of a node whose last ticket is remembered. A delayed command comes from one of the last two.
+/// Incarnations of a node whose last ticket is remembered. A delayed command comes from one of the
+/// last two.
 const INCARNATIONS: usize = 4;
 
 /// The replicated state of one session.
@@ -43,8 +45,8 @@ pub(crate) struct Sessions {
     live: Map<Live>,
     /// Where the session of the last write was found. The next write is often of the same session.
     last_found: Position,
-    /// The last ticket of each incarnation of each node, in order of appearance. There are a few for each
-    /// member, so a change copies them all.
+    /// The last ticket of each incarnation of each node, in order of appearance. There are a few
+    /// for each member, so a change copies them all.
     incarnations: Arc<Vec<Origin>>,
     /// The sessions that an administrator has ended, until they expire. There are rarely any.
     revoked: Arc<Vec<SessionId>>,
@@ -52,7 +54,8 @@ pub(crate) struct Sessions {
     reply_bytes: u64,
     /// The sum of the sessions' hashes.
     digest: u64,
-    /// Whether the hash of the session at `last_found` is that of an earlier state. Writes in a row need only one hash.
+    /// Whether the hash of the session at `last_found` is that of an earlier state. Writes in a row
+    /// need only one hash.
     is_hash_old: bool,
 }
 
@@ -107,8 +110,8 @@ impl Sessions {
         let _ = self.change_live(id, |live| live.session.next_number = number);
     }
 
-    /// Whether the attachment with this ticket may run. Each attachment runs once, and never after a later
-    /// one of the same incarnation (see `Origin::ticket`).
+    /// Whether the attachment with this ticket may run. Each attachment runs once, and never after
+    /// a later one of the same incarnation (see `Origin::ticket`).
     pub(crate) fn take_ticket(&mut self, origin: Origin) -> bool {
         let same =
             |last: &Origin| (last.node, last.incarnation) == (origin.node, origin.incarnation);
@@ -170,7 +173,8 @@ impl Sessions {
         }
     }
 
-    /// Brings the hash of the session of the last write up to date, before the sessions change in another way.
+    /// Brings the hash of the session of the last write up to date, before the sessions change in
+    /// another way.
     fn hash_last(&mut self) {
         if mem::take(&mut self.is_hash_old) {
             self.live.update(self.last_found, |last| {
@@ -388,7 +392,8 @@ impl Live {
         self.answers.as_ref().map_or(0, |answers| answers.bytes())
     }
 
-    /// The sum of all sessions' hashes, with the present state of this one in place of that of `hash`.
+    /// The sum of all sessions' hashes, with the present state of this one in place of that of
+    /// `hash`.
     fn hashed_again(&self, sum: u64) -> u64 {
         sum.wrapping_sub(self.hash).wrapping_add(digest(self))
     }

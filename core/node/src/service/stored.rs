@@ -33,13 +33,13 @@ pub struct StoredStat {
     pub mtime_ms: u64,
     /// How often the data was set.
     pub version: i32,
-    /// How many children were ever created, from which sequential znodes get their numbers. A client sees another
-    /// `cversion`.
+    /// How many children were ever created, from which sequential znodes get their numbers. A
+    /// client sees another `cversion`.
     pub cversion: i32,
     /// How often the access control list was set.
     pub aversion: i32,
-    /// 0, the session of an ephemeral znode, or the mark of a container or of a time to live. The id of an imported
-    /// session can look like the latter: `Znode::mode` tells them apart.
+    /// 0, the session of an ephemeral znode, or the mark of a container or of a time to live. The
+    /// id of an imported session can look like the latter: `Znode::mode` tells them apart.
     pub owner: u64,
     /// The number of children.
     pub num_children: u32,

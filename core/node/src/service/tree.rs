@@ -196,7 +196,8 @@ impl Tree {
         })
     }
 
-    /// The number of znodes below the one at `path`. This costs two searches for each level of the subtree.
+    /// The number of znodes below the one at `path`. This costs two searches for each level of the
+    /// subtree.
     #[must_use]
     pub fn count_below(&self, path: &str) -> u64 {
         self.weight_below(path).count as u64
@@ -271,7 +272,8 @@ impl Tree {
         }
     }
 
-    /// All znodes below the one at `path`. The znodes of one depth lie together, so each depth is one range.
+    /// All znodes below the one at `path`. The znodes of one depth lie together, so each depth is
+    /// one range.
     fn below<'a>(&'a self, path: &'a str) -> impl Iterator<Item = Znode<'a>> {
         let top = path::depth(path) as u64;
         let level = move |depth| {
@@ -378,7 +380,8 @@ impl Tree {
         self.acls.number(list)
     }
 
-    /// Removes the access control lists that no znode has. A transaction can only be undone before this.
+    /// Removes the access control lists that no znode has. A transaction can only be undone before
+    /// this.
     pub(crate) fn sweep_acls(&mut self) {
         self.acls.sweep();
     }
@@ -423,7 +426,8 @@ impl Tree {
         self.znodes.at(place).map(Znode::to_record)
     }
 
-    /// Inserts a record, and returns the earlier record of the same path. A znode never changes its owner.
+    /// Inserts a record, and returns the earlier record of the same path. A znode never changes its
+    /// owner.
     pub(crate) fn put(&mut self, record: Record) -> Option<Record> {
         let Some((place, znode)) = self.find(record.path()) else {
             let (facts, data) = record.open();

@@ -1,8 +1,8 @@
 //! The watches of the connections of one node. Watches are local to the node and not replicated.
 //!
-//! As in ZooKeeper there are tables for data watches and for child watches; two more tables hold persistent
-//! watches. Each watch lies in two maps: by path, for changes, and by connection, for the end of a
-//! connection.
+//! As in ZooKeeper there are tables for data watches and for child watches; two more tables hold
+//! persistent watches. Each watch lies in two maps: by path, for changes, and by connection, for
+//! the end of a connection.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -57,8 +57,9 @@ impl Table {
 
 /// A watch, as a key of one of the two maps.
 ///
-/// In `by_path` the number is the table, and the bytes are the path, a NUL and the eight bytes of the connection.
-/// In `by_conn` the number is the connection, and the bytes are the path, a NUL and the byte of the table.
+/// In `by_path` the number is the table, and the bytes are the path, a NUL and the eight bytes of
+/// the connection. In `by_conn` the number is the connection, and the bytes are the path, a NUL and
+/// the byte of the table.
 #[derive(Clone)]
 struct Entry {
     first: u64,
@@ -82,7 +83,8 @@ impl Watches {
         }
     }
 
-    /// Registers the one-shot watch of a read of this kind. Registering it twice has no further effect.
+    /// Registers the one-shot watch of a read of this kind. Registering it twice has no further
+    /// effect.
     pub fn add(&mut self, conn: ConnId, kind: ReadKind, path: &str) {
         match kind {
             ReadKind::Exists | ReadKind::Data => self.put(conn, Table::Data, path),
@@ -136,8 +138,8 @@ impl Watches {
         iter::successors(is_heard.then_some(&*change.path), parent)
     }
 
-    /// Up to `most` connections with a watch of this table on this path. This removes their one-shot
-    /// watches.
+    /// Up to `most` connections with a watch of this table on this path. This removes their
+    /// one-shot watches.
     pub(crate) fn take_watchers(&mut self, table: Table, path: &str, most: usize) -> Vec<ConnId> {
         let conns = Vec::from_iter(self.watchers(table, path).take(most));
         if table.is_one_shot() {
@@ -171,9 +173,9 @@ impl Watches {
         entries.len()
     }
 
-    /// Fires the watches for `change`: removes the one-shot watches, and emits one event for each connection,
-    /// ordered by connection. Connections with a data watch on a deleted znode come before those with only a
-    /// child watch.
+    /// Fires the watches for `change`: removes the one-shot watches, and emits one event for each
+    /// connection, ordered by connection. Connections with a data watch on a deleted znode come
+    /// before those with only a child watch.
     pub fn fire(&mut self, change: &Change, zxid: Index, out: &mut impl FnMut(ConnId, WatchEvent)) {
         if self.is_empty() {
             return;
@@ -316,7 +318,8 @@ mod tests {
 
     use super::*;
 
-    /// Registers watches such as `1 child /a`, fires changes, and compares the events in their order.
+    /// Registers watches such as `1 child /a`, fires changes, and compares the events in their
+    /// order.
     fn check(watches: &[(u64, ReadKind, &str)], changes: &[(EventKind, &str)], expected: &[&str]) {
         let mut all = Watches::new();
         for &(conn, kind, path) in watches {

@@ -1,5 +1,5 @@
-//! A `LogCommand::Write` that changes znodes, borrowed from the log. It is only another way to decode
-//! the command: `Transaction` runs the operations of both forms as a [`ZnodeOp`].
+//! A `LogCommand::Write` that changes znodes, borrowed from the log. It is only another way to
+//! decode the command: `Transaction` runs the operations of both forms as a [`ZnodeOp`].
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

@@ -1,7 +1,9 @@
-//! Decodes the messages that carry commands: new entries to a follower, and clients' writes to the leader. All commands of
-//! a message share one buffer, so a member does not allocate for each write, and long messages are not copied.
+//! Decodes the messages that carry commands: new entries to a follower, and clients' writes to the
+//! leader. All commands of a message share one buffer, so a member does not allocate for each
+//! write, and long messages are not copied.
 //!
-//! This saves 4.8 % of the instructions of `core/benches/step.rs`, and 85 % of the allocations in large batches.
+//! This saves 4.8 % of the instructions of `core/benches/step.rs`, and 85 % of the allocations in
+//! large batches.
 
 use alloc::vec::Vec;
 
@@ -21,7 +23,8 @@ const RAFT: u8 = 0;
 const FORWARD: u8 = 1;
 const APPEND: u8 = 4;
 
-/// At most one command is preallocated per this many bytes of input, whatever count the message claims.
+/// At most one command is preallocated per this many bytes of input, whatever count the message
+/// claims.
 const SPARSE: usize = 16;
 
 /// `raft::Payload`, borrowed.
@@ -32,8 +35,8 @@ enum Payload<'a> {
     Membership(Configuration),
 }
 
-/// Reads a message with commands, which `keep` gives their memory. `None` for all others, and for bytes that are no
-/// message.
+/// Reads a message with commands, which `keep` gives their memory. `None` for all others, and for
+/// bytes that are no message.
 pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<PeerMessage> {
     let rest = body(format::MESSAGE, bytes).ok()?;
     match rest {

@@ -9,14 +9,14 @@
 //! {"id": 4, "op": "multi", "ops": [{"op": "check", "path": "/a", "version": 0}, {"op": "delete", "path": "/a"}]}
 //! ```
 //!
-//! Operations: `connect create delete set get exists children list count ephemerals get_acl set_acl multi multi_read
-//! sync add_watch set_watches check_watches remove_watches auth whoami explain reconfig ping close`, and `check` inside a
-//! multi. Permissions are bits: read 1, write 2, create 4, delete 8, admin 16. Data is `{"text": ".."}` or
-//! `{"base64": ".."}` or null; zxids and sessions are decimal strings, because JavaScript's numbers are too short for
-//! them. Answers are
-//! `{"id": 2, "ok": {"type": "created", ..}, "zxid": "12"}` or `{"id": 2, "error": "NODE_EXISTS", "message": ".."}`,
-//! events `{"event": "node_created", "path": "/a", "zxid": "13"}`, and before the server closes the
-//! connection it says `{"bye": "moved"}`.
+//! Operations: `connect create delete set get exists children list count ephemerals get_acl set_acl
+//! multi multi_read sync add_watch set_watches check_watches remove_watches auth whoami explain
+//! reconfig ping close`, and `check` inside a multi. Permissions are bits: read 1, write 2, create
+//! 4, delete 8, admin 16. Data is `{"text": ".."}` or `{"base64": ".."}` or null; zxids and
+//! sessions are decimal strings, because JavaScript's numbers are too short for them. Answers are
+//! `{"id": 2, "ok": {"type": "created", ..}, "zxid": "12"}` or `{"id": 2, "error": "NODE_EXISTS",
+//! "message": ".."}`, events `{"event": "node_created", "path": "/a", "zxid":
+//! "13"}`, and before the server closes the connection it says `{"bye": "moved"}`.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -299,8 +299,8 @@ pub fn encode_bye(reason: CloseReason) -> String {
     })
 }
 
-/// Reads a frame from a server. An error carries no zxid, so its reply has zxid 0. An expired session reads
-/// as the error `SessionExpired`, and a refused text as `MarshallingError`.
+/// Reads a frame from a server. An error carries no zxid, so its reply has zxid 0. An expired
+/// session reads as the error `SessionExpired`, and a refused text as `MarshallingError`.
 ///
 /// # Errors
 /// If the text is not a valid frame from a server.
@@ -336,7 +336,8 @@ pub fn decode_server(text: &str) -> Result<ServerFrame, JsonError> {
     }
 }
 
-/// Serialisation to a string fails only for maps whose keys are no strings, and there are none here.
+/// Serialisation to a string fails only for maps whose keys are no strings, and there are none
+/// here.
 fn write(value: &impl Serialize) -> String {
     serde_json::to_string(value).unwrap_or_default()
 }
@@ -350,8 +351,8 @@ fn id_of(text: &str) -> Option<u64> {
     serde_json::from_str(text).map(|Only { id }| id).ok()
 }
 
-/// The request that the fields describe. Each field is taken out when it is used, so that a field which
-/// remains does not belong to the operation.
+/// The request that the fields describe. Each field is taken out when it is used, so that a field
+/// which remains does not belong to the operation.
 fn request(mut fields: Fields) -> Result<Request, String> {
     let op_name = fields.op.ok_or("a request needs an op")?;
     let request = match op_name {

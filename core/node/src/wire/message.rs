@@ -1,5 +1,5 @@
-//! Messages between members: those of Raft, and those with which a follower passes its clients' requests to
-//! the leader.
+//! Messages between members: those of Raft, and those with which a follower passes its clients'
+//! requests to the leader.
 
 use alloc::vec::Vec;
 
@@ -17,10 +17,11 @@ use crate::raft::message as raft;
 pub enum PeerMessage {
     /// A message of Raft.
     Raft(raft::Message),
-    /// Commands of a follower's clients, in order, which the leader proposes. The follower sends them again
-    /// until they are applied; the numbers in the commands make each take effect once.
+    /// Commands of a follower's clients, in order, which the leader proposes. The follower sends
+    /// them again until they are applied; the numbers in the commands make each take effect once.
     Forward {
-        /// The number of this attempt. It grows when the follower starts again from its oldest command.
+        /// The number of this attempt. It grows when the follower starts again from its oldest
+        /// command.
         stream: u64,
         /// The number of commands that this attempt sent before.
         at: u64,
@@ -76,7 +77,8 @@ pub enum PeerMessage {
         /// How many of its commands the leader has taken.
         taken: u64,
     },
-    /// The sender is taking a very long request from a client, and may be silent for a moment while it copies that.
+    /// The sender is taking a very long request from a client, and may be silent for a moment while
+    /// it copies that.
     LongRequest,
     /// A message of a later version, which this one ignores. New variants go above it.
     #[serde(skip)]

@@ -1,8 +1,9 @@
-//! Snapshots: the state of the service in parts. A snapshot is a clone of the state machine, and makes each
-//! part when it is asked for. The same state gives the same parts on every member.
+//! Snapshots: the state of the service in parts. A snapshot is a clone of the state machine, and
+//! makes each part when it is asked for. The same state gives the same parts on every member.
 //!
-//! A part is a sequence of items, each with its kind before it: the totals, the removed members if there are any, the
-//! sessions by id, the access control lists by number, and the znodes by depth and path. A cursor names the last item of a part.
+//! A part is a sequence of items, each with its kind before it: the totals, the removed members if
+//! there are any, the sessions by id, the access control lists by number, and the znodes by depth
+//! and path. A cursor names the last item of a part.
 
 pub(crate) mod salvage;
 
@@ -86,8 +87,9 @@ impl Machine {
         })
     }
 
-    /// The part after `cursor`, of about `limit_bytes`, and the cursor of the next part; `None` after the
-    /// last part. An empty cursor gives the first part, and an invalid cursor a part without items.
+    /// The part after `cursor`, of about `limit_bytes`, and the cursor of the next part; `None`
+    /// after the last part. An empty cursor gives the first part, and an invalid cursor a part
+    /// without items.
     #[must_use]
     pub fn part(&self, cursor: &[u8], limit_bytes: u64) -> (Bytes, Option<Bytes>) {
         let limit = usize::try_from(limit_bytes).unwrap_or(usize::MAX);

@@ -2,7 +2,8 @@
 //! each of them, so it is read without a copy, and written from borrowed parts. The bytes are those
 //! of `LogCommand::Write`.
 //!
-//! Reading it this way saves 33 % of the instructions of `core/benches/step.rs`, and writing it this way 5 %.
+//! Reading it this way saves 33 % of the instructions of `core/benches/step.rs`, and writing it
+//! this way 5 %.
 
 use alloc::vec::Vec;
 

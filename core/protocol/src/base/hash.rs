@@ -1,11 +1,12 @@
-//! The hash of the service's state: 64 bits, the same on every target, and frozen, because members and
-//! recordings compare digests.
+//! The hash of the service's state: 64 bits, the same on every target, and frozen, because members
+//! and recordings compare digests.
 //!
 //! The hash finds replicas that differ. It does not resist an attacker who looks for collisions.
 //!
-//! Two cheaper mixers stand elsewhere. `raft::log` folds an entry into a rolling hash with one multiplication
-//! a word, and `sim::hash` does the same for the digest of a whole simulated cluster. Their values are part
-//! of recorded digests too, so that merging the three would make every recorded run diverge.
+//! Two cheaper mixers stand elsewhere. `raft::log` folds an entry into a rolling hash with one
+//! multiplication a word, and `sim::hash` does the same for the digest of a whole simulated
+//! cluster. Their values are part of recorded digests too, so that merging the three would make
+//! every recorded run diverge.
 
 const A: u64 = 0xA076_1D64_78BD_642F;
 const B: u64 = 0xE703_7ED1_A0B4_28DB;

@@ -41,17 +41,17 @@ macro_rules! number {
 }
 
 number! {
-    /// The internal ID of a member. It equals the user-visible server ID, except for server 0, because the log uses
-    /// 0 for "no vote". Convert with [`NodeId::of_server`] and [`NodeId::server_id`]. `Display` prints the server
-    /// ID.
+    /// The internal ID of a member. It equals the user-visible server ID, except for server 0,
+    /// because the log uses 0 for "no vote". Convert with [`NodeId::of_server`] and
+    /// [`NodeId::server_id`]. `Display` prints the server ID.
     NodeId, |id: &NodeId| id.server_id()
 }
 
 impl NodeId {
     /// The highest server ID. ZooKeeper stores IDs in a Java `long`.
     pub const MAX_SERVER_ID: u64 = i64::MAX as u64;
-    /// Server 0 maps to the first value that no other server can have, so the mapping does not depend on the
-    /// membership.
+    /// Server 0 maps to the first value that no other server can have, so the mapping does not
+    /// depend on the membership.
     const SERVER_ZERO: Self = Self(Self::MAX_SERVER_ID + 1);
 
     /// Converts a server ID. If it is out of range, the result is not [valid](Self::is_valid).
@@ -88,22 +88,23 @@ number! {
     Term
 }
 number! {
-    /// The index of a log entry, starting at 1. Index 0 is the position before the first entry. The index is also
-    /// the zxid of the entry's transaction.
+    /// The index of a log entry, starting at 1. Index 0 is the position before the first entry. The
+    /// index is also the zxid of the entry's transaction.
     Index
 }
 number! {
-    /// The sequence number of a write that a node passes to its driver. It starts at 1 each time the node starts.
+    /// The sequence number of a write that a node passes to its driver. It starts at 1 each time
+    /// the node starts.
     WriteId
 }
 number! {
-    /// The sequence number of a snapshot part that a node passes to its driver. It starts at 1 each time the node
-    /// starts.
+    /// The sequence number of a snapshot part that a node passes to its driver. It starts at 1 each
+    /// time the node starts.
     SaveId
 }
 number! {
-    /// The ID of a client session: usually the index of the log entry that opened it. A session imported from
-    /// ZooKeeper keeps its ID. 0 means "no session".
+    /// The ID of a client session: usually the index of the log entry that opened it. A session
+    /// imported from ZooKeeper keeps its ID. 0 means "no session".
     SessionId
 }
 
@@ -126,12 +127,13 @@ impl FromStr for SessionId {
 }
 
 number! {
-    /// The ID of a client connection on one node. The driver assigns increasing IDs and never reuses one.
+    /// The ID of a client connection on one node. The driver assigns increasing IDs and never
+    /// reuses one.
     ConnId
 }
 
-/// A random ID that is generated when a data directory is created and is never reused. A member with a new data
-/// directory is a different replica. 0 means unknown.
+/// A random ID that is generated when a data directory is created and is never reused. A member
+/// with a new data directory is a different replica. 0 means unknown.
 // See docs/design-rules.md#identity.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
@@ -140,7 +142,8 @@ number! {
 pub struct ReplicaId(pub u128);
 
 impl ReplicaId {
-    /// A placeholder for a learner that was added before it was first started. No data directory has this ID.
+    /// A placeholder for a learner that was added before it was first started. No data directory
+    /// has this ID.
     pub const NOT_STARTED: Self = Self(1);
 }
 
@@ -151,8 +154,9 @@ impl fmt::Display for ReplicaId {
     }
 }
 
-/// The term and index of a log entry. Two entries with the same `LogId` are identical (log matching). IDs are
-/// ordered as Raft compares logs: by term, then by index (Raft paper, section 5.4.1).
+/// The term and index of a log entry. Two entries with the same `LogId` are identical (log
+/// matching). IDs are ordered as Raft compares logs: by term, then by index (Raft paper, section
+/// 5.4.1).
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
 )]

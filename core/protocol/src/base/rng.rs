@@ -1,7 +1,7 @@
 //! Random numbers from a seed: integers only, and the same numbers on every target.
 //!
-//! A node draws its election timeouts from a generator; the simulator has one generator for each kind of
-//! chance.
+//! A node draws its election timeouts from a generator; the simulator has one generator for each
+//! kind of chance.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,8 @@ impl Rng {
         Self { state: seed }
     }
 
-    /// A generator for the stream named by `label`. Drawing from one stream does not change another.
+    /// A generator for the stream named by `label`. Drawing from one stream does not change
+    /// another.
     #[must_use]
     pub fn stream(seed: u64, label: u64) -> Self {
         let mut mixer = Self::new(seed ^ label.wrapping_mul(0xA24B_AED4_963E_E407));
@@ -35,8 +36,8 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number in `0..bound`; 0 if `bound` is 0. For bounds below 2^32 the bias of the multiply method is
-    /// below 2^-32.
+    /// A number in `0..bound`; 0 if `bound` is 0. For bounds below 2^32 the bias of the multiply
+    /// method is below 2^-32.
     #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64

@@ -1,4 +1,5 @@
-//! Points in time and spans, in microseconds. The caller passes the time in; nothing here reads a clock.
+//! Points in time and spans, in microseconds. The caller passes the time in; nothing here reads a
+//! clock.
 
 use core::ops::{Add, AddAssign, Sub};
 
@@ -6,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// A point in time: microseconds since the Unix epoch.
 ///
-/// The clock reads the date once, at the start of the process, and then counts steadily. So one number serves as
-/// a date for znodes and as a timer that never jumps.
+/// The clock reads the date once, at the start of the process, and then counts steadily. So one
+/// number serves as a date for znodes and as a timer that never jumps.
 // See docs/design-rules.md#clocks.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,

@@ -1,5 +1,5 @@
-//! The calls: the client sends each under a tag, finds its reply again, and repeats or gives up the open requests of a
-//! broken connection.
+//! The calls: the client sends each under a tag, finds its reply again, and repeats or gives up the
+//! open requests of a broken connection.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -310,7 +310,8 @@ impl Client {
         }
     }
 
-    /// Queues the open requests of a broken connection before all newer calls, so that the next connection repeats them.
+    /// Queues the open requests of a broken connection before all newer calls, so that the next
+    /// connection repeats them.
     pub(super) fn put_back_pending(&mut self, out: &mut Vec<Output>) {
         let mut again = VecDeque::new();
         for pending in self.take_pending() {

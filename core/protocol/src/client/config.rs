@@ -5,29 +5,32 @@ use crate::base::time::Span;
 /// A client's settings. [`ClientConfig::new`] returns the defaults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientConfig {
-    /// The number of servers. The client refers to them by index, starting at 0; only its driver knows their
-    /// addresses.
+    /// The number of servers. The client refers to them by index, starting at 0; only its driver
+    /// knows their addresses.
     pub servers: u32,
-    /// Whether to try the servers in random order and move on to the next one when a connection is lost, as
-    /// ZooKeeper's clients do. Otherwise, the client starts with server 0, unless it has left a
-    /// silent server, which it then tries last.
+    /// Whether to try the servers in random order and move on to the next one when a connection is
+    /// lost, as ZooKeeper's clients do. Otherwise, the client starts with server 0, unless it has
+    /// left a silent server, which it then tries last.
     pub shuffle: bool,
-    /// The requested session timeout, in milliseconds. The server clamps it to its configured range.
+    /// The requested session timeout, in milliseconds. The server clamps it to its configured
+    /// range.
     pub timeout_ms: u32,
     /// How long to wait for a server to open or resume the session before trying another one.
     pub attach_limit: Span,
-    /// The initial backoff before reconnecting. It doubles with each failed attempt, up to `pause_max`. The actual
-    /// delay is random, and at most the backoff.
+    /// The initial backoff before reconnecting. It doubles with each failed attempt, up to
+    /// `pause_max`. The actual delay is random, and at most the backoff.
     pub pause: Span,
     /// The maximum backoff between connection attempts.
     pub pause_max: Span,
-    /// The maximum number of credentials that the client stores to reauthenticate on each new connection.
+    /// The maximum number of credentials that the client stores to reauthenticate on each new
+    /// connection.
     pub proofs: u32,
-    /// Whether to accept a server that has no leader. Such a server serves possibly stale reads from its local
-    /// state and rejects writes.
+    /// Whether to accept a server that has no leader. Such a server serves possibly stale reads
+    /// from its local state and rejects writes.
     pub read_only: bool,
-    /// Whether to resend in-flight requests after reconnecting. Writes then carry sequence numbers, so that each is
-    /// executed only once. Otherwise, their outcome is reported as unknown as soon as the connection breaks.
+    /// Whether to resend in-flight requests after reconnecting. Writes then carry sequence numbers,
+    /// so that each is executed only once. Otherwise, their outcome is reported as unknown as soon
+    /// as the connection breaks.
     pub repeat: bool,
     /// Whether to close if the cluster has lost data that this client has seen, instead of trying
     /// to connect forever.

@@ -100,13 +100,14 @@ pub enum Event {
         /// Whether the session existed before, with its ephemeral znodes.
         resumed: bool,
     },
-    /// The connection was lost. The session may still be alive, and the client is trying to reconnect.
+    /// The connection was lost. The session may still be alive, and the client is trying to
+    /// reconnect.
     Disconnected {
         /// The server's reason; `None` if the connection broke.
         reason: Option<CloseReason>,
     },
-    /// The session may have expired: the server has answered no request sent within the last two thirds of the session
-    /// timeout.
+    /// The session may have expired: the server has answered no request sent within the last two
+    /// thirds of the session timeout.
     Suspended {
         /// The session.
         session: SessionId,
@@ -136,9 +137,9 @@ pub enum Event {
     },
     /// A watch fired, or the client detected a change that a watch missed while disconnected.
     Watch(WatchEvent),
-    /// A persistent watch may have missed changes, so reread the znodes. Either the server's history
-    /// does not go back far enough, or the server has refused to restore the watch. The client then
-    /// retries every second, and reports this once more when it has succeeded.
+    /// A persistent watch may have missed changes, so reread the znodes. Either the server's
+    /// history does not go back far enough, or the server has refused to restore the watch. The
+    /// client then retries every second, and reports this once more when it has succeeded.
     Missed {
         /// The path of the watch.
         path: String,

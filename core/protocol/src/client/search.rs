@@ -1,4 +1,5 @@
-//! The search for a server, and the life of the session: connections and their ends, pings and timeouts.
+//! The search for a server, and the life of the session: connections and their ends, pings and
+//! timeouts.
 
 use alloc::vec::Vec;
 
@@ -42,8 +43,8 @@ impl Client {
         }
     }
 
-    /// The time at which the client leaves a silent server: after half the session timeout, so that it can find another
-    /// server before it becomes unsure.
+    /// The time at which the client leaves a silent server: after half the session timeout, so that
+    /// it can find another server before it becomes unsure.
     pub(super) fn gives_up(&self) -> Time {
         let silence_limit = match self.state {
             State::Attached => Span(self.timeout.0 / 2),
@@ -196,8 +197,8 @@ impl Client {
         }
     }
 
-    /// Notes that a request sent at this time was answered, which proves that the session exists. The proof is
-    /// good for the two thirds of the timeout that servers allow for.
+    /// Notes that a request sent at this time was answered, which proves that the session exists.
+    /// The proof is good for the two thirds of the timeout that servers allow for.
     // See docs/design-rules.md#session-leases.
     pub(super) fn is_sure(&mut self, now: Time, sent: Time, out: &mut Vec<Output>) {
         let trusted = if self.config.suspends_late {

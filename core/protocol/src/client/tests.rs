@@ -1,5 +1,5 @@
-//! The client with a driver of plain values: the requests that it sends, its reaction to replies, and the one outcome of
-//! each call.
+//! The client with a driver of plain values: the requests that it sends, its reaction to replies,
+//! and the one outcome of each call.
 
 mod data_loss;
 mod lasting_watches;
@@ -340,7 +340,8 @@ fn open_requests_of_a_broken_connection_are_repeated_in_order() {
         once(4, 1, delete()),
     ];
     assert_eq!(requests(&mut bench), expected);
-    // The connection breaks again, and the session has expired: all outcomes are unknown but those of unsent calls.
+    // The connection breaks again, and the session has expired: all outcomes are unknown but those
+    // of unsent calls.
     bench.events();
     bench.reconnect();
     bench.call(6, delete());
@@ -423,8 +424,9 @@ fn a_persistent_watch_continues_where_it_was() {
     let events = [created("/a/b", 25), created("/ab", 25)];
     assert_eq!(heard(&mut bench, &events), events[..1]);
 
-    // Transaction 25 may have more events, so the server repeats all of them, and the client leaves out the known ones.
-    // A connection that breaks before the watch is registered again changes nothing.
+    // Transaction 25 may have more events, so the server repeats all of them, and the client leaves
+    // out the known ones. A connection that breaks before the watch is registered again changes
+    // nothing.
     for _ in 0..2 {
         bench.reconnect();
         bench.attach(SessionId(5));
@@ -690,8 +692,9 @@ fn authentications_are_repeated_on_each_connection() {
     );
 }
 
-/// Registers a one-shot watch with a read that returns `shown`, breaks the connection, and returns `later` when the client
-/// registers the watch again. Returns the reported events, and whether the watch reports one more event afterwards.
+/// Registers a one-shot watch with a read that returns `shown`, breaks the connection, and returns
+/// `later` when the client registers the watch again. Returns the reported events, and whether the
+/// watch reports one more event afterwards.
 fn missed(
     kind: ReadKind,
     shown: Result<Response, Error>,

@@ -36,8 +36,8 @@ impl Key {
 /// The watches of one session.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Watches {
-    /// The one-shot watches. Each has the zxid of the data or of the children that its read returned, or `None` if the
-    /// znode did not exist.
+    /// The one-shot watches. Each has the zxid of the data or of the children that its read
+    /// returned, or `None` if the znode did not exist.
     registered: BTreeMap<Key, Option<Index>>,
     /// One-shot watches that this connection's server refused to restore, and that await a retry.
     refused: Vec<Key>,
@@ -126,8 +126,9 @@ impl Watches {
         keys
     }
 
-    /// A [`Key::read`] was answered. Returns the event that the watch has missed, if any. The server has registered the
-    /// watch again all the same; if it fires later, `fired` finds no watch and suppresses the event.
+    /// A [`Key::read`] was answered. Returns the event that the watch has missed, if any. The
+    /// server has registered the watch again all the same; if it fires later, `fired` finds no
+    /// watch and suppresses the event.
     pub(super) fn rearmed(&mut self, key: Key, reply: &Reply) -> Option<WatchEvent> {
         // Another watch of the same znode may have fired and removed this one.
         let before = *self.registered.get(&key)?;
@@ -158,7 +159,8 @@ impl Watches {
     }
 }
 
-/// The zxid of the data or the children in a reply, or `Some(None)` if the znode does not exist. `None` for other replies.
+/// The zxid of the data or the children in a reply, or `Some(None)` if the znode does not exist.
+/// `None` for other replies.
 fn shown(result: &Result<Response, Error>) -> Option<Option<Index>> {
     match result {
         Ok(Response::Children { stat, .. }) => Some(Some(stat.pzxid)),

@@ -1,16 +1,17 @@
 //! Barriers, compatible with kazoo's.
 //!
-//! A [`Barrier`] is a single znode, and clients wait until it is deleted. A [`DoubleBarrier`] blocks a fixed number of
-//! parties until all have entered, and again until all have left. Each party has an ephemeral znode under the path,
-//! named with 32 hexadecimal digits. A znode called `ready` signals that all have entered.
+//! A [`Barrier`] is a single znode, and clients wait until it is deleted. A [`DoubleBarrier`]
+//! blocks a fixed number of parties until all have entered, and again until all have left. Each
+//! party has an ephemeral znode under the path, named with 32 hexadecimal digits. A znode called
+//! `ready` signals that all have entered.
 //!
-//! kazoo's parties delete `ready` as soon as they start to leave. A party therefore watches for `ready` before creating
-//! its own znode, and enters once `ready` has been created, even if it no longer exists. A party that is disconnected
-//! at that moment would never learn that all had entered, so in this implementation only the last party to leave
-//! deletes `ready`.
+//! kazoo's parties delete `ready` as soon as they start to leave. A party therefore watches for
+//! `ready` before creating its own znode, and enters once `ready` has been created, even if it no
+//! longer exists. A party that is disconnected at that moment would never learn that all had
+//! entered, so in this implementation only the last party to leave deletes `ready`.
 //!
-//! A party that is slow to leave can mistake the next round's parties for its own. Start the next round only after all
-//! have left, or use a different path.
+//! A party that is slow to leave can mistake the next round's parties for its own. Start the next
+//! round only after all have left, or use a different path.
 
 use alloc::format;
 use alloc::string::String;
@@ -43,7 +44,8 @@ enum Looking {
     Stopped,
 }
 
-/// Waits until a barrier is gone. Creating its znode raises a barrier, and deleting the znode lowers it.
+/// Waits until a barrier is gone. Creating its znode raises a barrier, and deleting the znode
+/// lowers it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Barrier {
     path: String,
@@ -157,13 +159,15 @@ enum State {
     /// This party created `ready` a second time, and is deleting it.
     Retracting,
     Inside,
-    /// All other parties have left, and `ready` is being deleted. If this party is inside, its znode is next.
+    /// All other parties have left, and `ready` is being deleted. If this party is inside, its
+    /// znode is next.
     Unreadying {
         inside: bool,
     },
     /// The parties that are still inside are being listed.
     Listing,
-    /// This party's znode is being deleted. Afterwards the party waits for the znode of this name, if any.
+    /// This party's znode is being deleted. Afterwards the party waits for the znode of this name,
+    /// if any.
     Leaving(Option<String>),
     /// The znode of this name is being looked for and watched.
     Watching(String),
@@ -198,8 +202,8 @@ pub struct DoubleBarrier {
 }
 
 impl DoubleBarrier {
-    /// Creates one of the `parties` participants in the barrier at `path`. `unique` is a random ID for its znode name,
-    /// and `data` is a human-readable description of the party.
+    /// Creates one of the `parties` participants in the barrier at `path`. `unique` is a random ID
+    /// for its znode name, and `data` is a human-readable description of the party.
     #[must_use]
     pub fn new(path: &str, parties: usize, unique: u128, data: Bytes) -> Self {
         Self {
@@ -222,7 +226,8 @@ impl DoubleBarrier {
         }
     }
 
-    /// Leaves the barrier, if this party has entered. Emits [`DoubleBarrierEvent::Left`] once all parties have left.
+    /// Leaves the barrier, if this party has entered. Emits [`DoubleBarrierEvent::Left`] once all
+    /// parties have left.
     pub fn leave(&mut self, out: &mut Out<DoubleBarrierEvent>) {
         if self.state == State::Inside {
             self.enters = false;
@@ -295,8 +300,9 @@ impl DoubleBarrier {
         out.emit(event);
     }
 
-    /// The next step to leave, given the parties that are still inside. The party with the lowest name leaves last and
-    /// watches the highest; all others leave at once and watch the lowest. So each departure wakes few parties.
+    /// The next step to leave, given the parties that are still inside. The party with the lowest
+    /// name leaves last and watches the highest; all others leave at once and watch the lowest. So
+    /// each departure wakes few parties.
     fn still_inside(&mut self, names: &[String], out: &mut Out<DoubleBarrierEvent>) {
         let mut names: Vec<&String> = names.iter().filter(|name| *name != "ready").collect();
         names.sort();

@@ -1,7 +1,7 @@
 //! A shared counter, compatible with kazoo's `Counter`.
 //!
-//! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are applied one at a
-//! time, each as a compare-and-set on the znode's version.
+//! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are
+//! applied one at a time, each as a compare-and-set on the znode's version.
 //!
 //! Clients that collide queue up below the counter's znode, as for a [`Lock`], so nobody starves.
 //! Others wait behind a counter that is not driven, and behind a dead client until its session
@@ -10,9 +10,9 @@
 //! For unique, increasing IDs, set a znode without a version and take the `mzxid` of the reply.
 //! That is one write, and never waits.
 //!
-//! If the reply to an addition is lost, the recipe rereads the znode. If the version is unchanged, it retries the
-//! addition. Otherwise any client could have made the change, and the outcome is unknown. If every increment matters,
-//! use sequential znodes instead.
+//! If the reply to an addition is lost, the recipe rereads the znode. If the version is unchanged,
+//! it retries the addition. Otherwise any client could have made the change, and the outcome is
+//! unknown. If every increment matters, use sequential znodes instead.
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -37,7 +37,8 @@ pub enum CounterEvent {
         /// The counter's new value.
         value: i64,
     },
-    /// The addition may or may not have been applied: the reply was lost, and the counter has changed since.
+    /// The addition may or may not have been applied: the reply was lost, and the counter has
+    /// changed since.
     Unknown,
     /// The sum exceeds 64 bits. Nothing was written.
     Overflow,
@@ -91,8 +92,8 @@ impl Counter {
         }
     }
 
-    /// Adds to the counter; add 0 to read it. Pending additions are buffered without limit, so the caller must apply
-    /// backpressure.
+    /// Adds to the counter; add 0 to read it. Pending additions are buffered without limit, so the
+    /// caller must apply backpressure.
     pub fn add(&mut self, number: i64, out: &mut Out<CounterEvent>) {
         self.additions.push_back(number);
         if self.state == State::Idle {
@@ -213,7 +214,8 @@ impl Steps for Counter {
                 Ensured::Failed(error) => self.end(CounterEvent::Failed(error), out),
                 Ensured::Stopped => {}
             },
-            // An addition that was not sent is made in the next session. This one was sent and may have been made.
+            // An addition that was not sent is made in the next session. This one was sent and may
+            // have been made.
             (State::Checking(_), Answer::Not) => self.end(CounterEvent::Unknown, out),
             (_, Answer::Not) => {}
             (State::Probing, answer) => {

@@ -1,7 +1,7 @@
 //! Leader election, compatible with kazoo's `Election`.
 //!
-//! The leader is whoever holds the lock at the election's path. The lock's fencing token identifies a term of
-//! leadership, and later terms have higher tokens.
+//! The leader is whoever holds the lock at the election's path. The lock's fencing token identifies
+//! a term of leadership, and later terms have higher tokens.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -19,10 +19,12 @@ use crate::request::Error;
 pub enum ElectionEvent {
     /// The candidate is the leader.
     Elected {
-        /// The fencing token for this term of leadership. Include it in every write that the leader makes.
+        /// The fencing token for this term of leadership. Include it in every write that the leader
+        /// makes.
         token: Index,
     },
-    /// The session may have expired, so another candidate may be the leader. Pause until `Resumed` or `Elected`.
+    /// The session may have expired, so another candidate may be the leader. Pause until `Resumed`
+    /// or `Elected`.
     Suspended,
     /// The candidate is still the leader.
     Resumed,
@@ -42,8 +44,8 @@ pub struct Election {
 }
 
 impl Election {
-    /// Creates an idle candidate. `unique` is a random ID for its znode name, and `name` is a human-readable
-    /// description of the candidate.
+    /// Creates an idle candidate. `unique` is a random ID for its znode name, and `name` is a
+    /// human-readable description of the candidate.
     #[must_use]
     pub fn new(path: &str, unique: u128, name: String) -> Self {
         let lock = Lock::new(path, Kind::Exclusive, unique, Bytes::from(name));
@@ -62,7 +64,8 @@ impl Election {
         self.lock.token()
     }
 
-    /// Stands for election. Emits [`ElectionEvent::Elected`] when this candidate becomes the leader.
+    /// Stands for election. Emits [`ElectionEvent::Elected`] when this candidate becomes the
+    /// leader.
     pub fn stand(&mut self, out: &mut Out<ElectionEvent>) {
         translated(out, |out| self.lock.acquire(out));
     }

@@ -27,7 +27,8 @@ pub(crate) enum Ensured {
 }
 
 impl Ensure {
-    /// Starts with the next outcome. The caller has sent another request, which must be answered first.
+    /// Starts with the next outcome. The caller has sent another request, which must be answered
+    /// first.
     pub(crate) fn new(path: &str) -> Self {
         Self {
             parents: Parents::before(path),

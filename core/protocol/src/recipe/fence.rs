@@ -1,8 +1,8 @@
 //! The resource side of fencing.
 //!
-//! Each holder of a lock gets a higher token than the previous one. By rejecting any token lower than the highest it
-//! has seen, a resource protects itself from a former holder that has not yet noticed losing the lock. A [`Fence`]
-//! lives with the resource and needs no client or server.
+//! Each holder of a lock gets a higher token than the previous one. By rejecting any token lower
+//! than the highest it has seen, a resource protects itself from a former holder that has not yet
+//! noticed losing the lock. A [`Fence`] lives with the resource and needs no client or server.
 
 use crate::base::id::Index;
 

@@ -1,11 +1,11 @@
 //! Group membership, compatible with kazoo's `Party`.
 //!
-//! Each member has an ephemeral znode under the group's path, whose name consists of 32 hexadecimal digits and
-//! `__party__`, and whose data describes the member. A [`Member`] joins the group, and rejoins if its session ends. A
-//! [`GroupWatcher`] reports the members after each change.
+//! Each member has an ephemeral znode under the group's path, whose name consists of 32 hexadecimal
+//! digits and `__party__`, and whose data describes the member. A [`Member`] joins the group, and
+//! rejoins if its session ends. A [`GroupWatcher`] reports the members after each change.
 //!
-//! A member rejoins under a new name, so applications that key data by name cannot confuse the two incarnations, and a
-//! znode left over from the previous session causes no conflict.
+//! A member rejoins under a new name, so applications that key data by name cannot confuse the two
+//! incarnations, and a znode left over from the previous session causes no conflict.
 
 use alloc::format;
 use alloc::string::String;
@@ -71,8 +71,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// Creates a member that has not joined yet. `unique` is a random ID for its znode name, and `data` is visible to
-    /// the other members.
+    /// Creates a member that has not joined yet. `unique` is a random ID for its znode name, and
+    /// `data` is visible to the other members.
     #[must_use]
     pub fn new(path: &str, unique: u128, data: Bytes) -> Self {
         Self {

@@ -1,17 +1,19 @@
 //! Exclusive and shared locks, compatible with kazoo's `Lock`, `ReadLock` and `WriteLock`.
 //!
-//! Each contender creates an ephemeral sequential znode under the lock's path. Its name consists of 32 hexadecimal
-//! digits, `__lock__` or `__rlock__`, and the sequence number. The contender with the lowest number holds the lock, and
-//! each of the others watches the nearest predecessor that blocks it.
+//! Each contender creates an ephemeral sequential znode under the lock's path. Its name consists of
+//! 32 hexadecimal digits, `__lock__` or `__rlock__`, and the sequence number. The contender with
+//! the lowest number holds the lock, and each of the others watches the nearest predecessor that
+//! blocks it.
 //!
 //! A lock with a [limit](Lock::limit) is a semaphore. Its contenders have `__limit` and that number
 //! before `__lock__`, so other libraries see ordinary contenders. One holds the lock while fewer
 //! precede it than the smallest limit among itself and them.
 //!
-//! A distributed lock alone does not guarantee mutual exclusion: the holder may be paused, lose its session without
-//! noticing, and then write while another client holds the lock. Each holder therefore gets a *fencing token*, the zxid
-//! that created its znode. Later holders get higher tokens, so a resource can protect itself by rejecting any token
-//! lower than the highest it has seen (see [`Fence`](super::fence::Fence)).
+//! A distributed lock alone does not guarantee mutual exclusion: the holder may be paused, lose its
+//! session without noticing, and then write while another client holds the lock. Each holder
+//! therefore gets a *fencing token*, the zxid that created its znode. Later holders get higher
+//! tokens, so a resource can protect itself by rejecting any token lower than the highest it has
+//! seen (see [`Fence`](super::fence::Fence)).
 
 use alloc::collections::{BTreeSet, BinaryHeap};
 use alloc::format;
@@ -30,9 +32,9 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
-/// The mark of the contenders of other libraries: Go's `zk` and Curator name their znodes `_c_ID-lock-NUMBER`. Go's
-/// waits for lower numbers of all kinds. Curator's waits only for its own kind, whatever name another contender has, so
-/// it does not wait for this one.
+/// The mark of the contenders of other libraries: Go's `zk` and Curator name their znodes
+/// `_c_ID-lock-NUMBER`. Go's waits for lower numbers of all kinds. Curator's waits only for its own
+/// kind, whatever name another contender has, so it does not wait for this one.
 const FOREIGN: &str = "-lock-";
 /// What precedes the limit in the name of a semaphore's contender.
 const LIMIT: &str = "__limit";
@@ -43,15 +45,16 @@ pub const MOST_HOLDERS: u32 = 1_000;
 
 /// The kind of lock, which determines which earlier contenders it waits for.
 ///
-/// kazoo's plain `Lock` does not wait for earlier readers, so kazoo clients that share a path with a `ReadLock` should
-/// use `WriteLock`.
+/// kazoo's plain `Lock` does not wait for earlier readers, so kazoo clients that share a path with
+/// a `ReadLock` should use `WriteLock`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Kind {
     /// Waits for all earlier locks (kazoo's `Lock` and `WriteLock`).
     Exclusive,
     /// The same as `Exclusive`.
     Write,
-    /// Waits for earlier `Exclusive` and `Write` locks, and shares the lock with `Read` locks (kazoo's `ReadLock`).
+    /// Waits for earlier `Exclusive` and `Write` locks, and shares the lock with `Read` locks
+    /// (kazoo's `ReadLock`).
     Read,
 }
 
@@ -81,8 +84,8 @@ pub enum LockEvent {
         /// The fencing token.
         token: Index,
     },
-    /// The session may have expired, so another client may hold the lock. Pause until `Resumed`, or write only to
-    /// resources that check the fencing token.
+    /// The session may have expired, so another client may hold the lock. Pause until `Resumed`, or
+    /// write only to resources that check the fencing token.
     Suspended,
     /// The client still holds the lock.
     Resumed,
@@ -147,8 +150,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Creates an idle contender. `unique` is a random ID for its znode name, and `data` is a human-readable
-    /// description of the contender.
+    /// Creates an idle contender. `unique` is a random ID for its znode name, and `data` is a
+    /// human-readable description of the contender.
     #[must_use]
     pub fn new(path: &str, kind: Kind, unique: u128, data: Bytes) -> Self {
         Self {
@@ -261,8 +264,8 @@ impl Lock {
         }
     }
 
-    /// Releases the lock, or cancels the attempt to acquire it. Emits [`LockEvent::Released`] unless the recipe is
-    /// idle.
+    /// Releases the lock, or cancels the attempt to acquire it. Emits [`LockEvent::Released`]
+    /// unless the recipe is idle.
     pub fn release(&mut self, out: &mut Out<LockEvent>) {
         self.wanted = false;
         match mem::replace(&mut self.state, State::Idle) {
@@ -592,8 +595,8 @@ fn number(name: &str, marks: &[&str]) -> Option<i32> {
     (10 <= digits.len()).then(|| digits.parse().ok()).flatten()
 }
 
-/// Whether one sequence number was given before another. The parent's counter goes from 2147483647 to -2147483648, so
-/// the numbers are compared by their distance.
+/// Whether one sequence number was given before another. The parent's counter goes from 2147483647
+/// to -2147483648, so the numbers are compared by their distance.
 const fn precedes(one: i32, other: i32) -> bool {
     0 < other.wrapping_sub(one)
 }

@@ -1,9 +1,9 @@
 //! A priority queue, compatible with kazoo's `LockingQueue`.
 //!
-//! Entries are sequential znodes under `entries`, named after their priority. A consumer claims an entry by creating an
-//! ephemeral znode of the same name under `taken`, and deletes both when it is done. If its session ends first, the
-//! claim disappears and another consumer takes the entry. Delivery is therefore at least once. The zxid of the claim is
-//! a fencing token.
+//! Entries are sequential znodes under `entries`, named after their priority. A consumer claims an
+//! entry by creating an ephemeral znode of the same name under `taken`, and deletes both when it is
+//! done. If its session ends first, the claim disappears and another consumer takes the entry.
+//! Delivery is therefore at least once. The zxid of the claim is a fencing token.
 //!
 //! A put whose outcome is unknown is reported, and never sent again: the layout has no room for an
 //! ID by which the producer could find its entry. A claim's data does identify its consumer.
@@ -93,8 +93,9 @@ impl Producer {
         self.values.len()
     }
 
-    /// Enqueues a value after existing entries of the same priority. Entries with lower priority numbers are taken
-    /// first. Pending values are buffered without limit, so the caller must apply backpressure.
+    /// Enqueues a value after existing entries of the same priority. Entries with lower priority
+    /// numbers are taken first. Pending values are buffered without limit, so the caller must apply
+    /// backpressure.
     pub fn put(&mut self, priority: u16, value: Bytes, out: &mut Out<ProducerEvent>) {
         self.values.push_back((priority.min(LAST_PRIORITY), value));
         if self.state == Putting::Idle {

@@ -45,7 +45,8 @@ pub(crate) enum Answer<'a> {
     No(Error),
     /// The request may have been executed.
     Unknown,
-    /// The request was not executed, and the session is about to end. The recipe pauses until the next session.
+    /// The request was not executed, and the session is about to end. The recipe pauses until the
+    /// next session.
     Not,
 }
 

@@ -1,7 +1,8 @@
 //! Service discovery.
 //!
-//! Each instance of a service is a [`Member`](super::group::Member) of the service's group, with its address as the
-//! data. The layout matches kazoo's `Party`. A [`Directory`] tracks all instances and reports each change.
+//! Each instance of a service is a [`Member`](super::group::Member) of the service's group, with
+//! its address as the data. The layout matches kazoo's `Party`. A [`Directory`] tracks all
+//! instances and reports each change.
 //!
 //! A directory is a [`Cache`] of the members' znodes, so a change costs only that member's bytes.
 

@@ -1,5 +1,5 @@
-//! Runs several recipes on one client, as the simulator and the web page do. The set routes each command to its recipe,
-//! and each outcome to the recipe that made the request.
+//! Runs several recipes on one client, as the simulator and the web page do. The set routes each
+//! command to its recipe, and each outcome to the recipe that made the request.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -274,7 +274,8 @@ struct One {
     state: State,
 }
 
-/// The path of a recipe, and the kind if it is a lock. A set has one recipe of each type at an address.
+/// The path of a recipe, and the kind if it is a lock. A set has one recipe of each type at an
+/// address.
 type Address<'a> = (&'a str, Option<Kind>);
 
 /// A type of recipe that a set can run.
@@ -355,7 +356,8 @@ pub struct RecipeSet {
 /// The output of a [`RecipeSet`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RecipeOutput {
-    /// Requests to send, each with the index of its recipe. Report each call's ID to [`RecipeSet::asked`].
+    /// Requests to send, each with the index of its recipe. Report each call's ID to
+    /// [`RecipeSet::asked`].
     pub requests: Vec<(usize, Request)>,
     /// The recipes' events, in order.
     pub events: Vec<RecipeEvent>,
@@ -378,8 +380,8 @@ fn run<R: Runnable>(
 }
 
 impl RecipeSet {
-    /// Sends a command to its recipe, starting the recipe if necessary. `unique` is a random ID for the recipe's znode
-    /// names, and `name` is a human-readable description of the client.
+    /// Sends a command to its recipe, starting the recipe if necessary. `unique` is a random ID for
+    /// the recipe's znode names, and `name` is a human-readable description of the client.
     pub fn send(
         &mut self,
         command: &RecipeCommand,
@@ -496,7 +498,8 @@ impl RecipeSet {
         })
     }
 
-    /// Returns the members of the group at `path`, as last seen by one of this client's watchers or directories.
+    /// Returns the members of the group at `path`, as last seen by one of this client's watchers or
+    /// directories.
     pub fn present(&self, path: &str) -> impl Iterator<Item = GroupMember> {
         let rolls = self.recipes.iter().filter(move |one| one.path == path);
         rolls.flat_map(|one| {

@@ -1,18 +1,20 @@
 //! Settings that are read and updated atomically.
 //!
-//! Each key is a znode under a root, and the root stores a marker that identifies the last update. An update is a
-//! single transaction that writes the keys and the root, provided that the root has not changed. A [`Reader`] emits a
-//! consistent snapshot initially and after each change. A [`Writer`] applies updates.
+//! Each key is a znode under a root, and the root stores a marker that identifies the last update.
+//! An update is a single transaction that writes the keys and the root, provided that the root has
+//! not changed. A [`Reader`] emits a consistent snapshot initially and after each change. A
+//! [`Writer`] applies updates.
 //!
-//! kazoo has no equivalent recipe, so this layout is specific to Otterkeeper. A kazoo `DataWatch` on the root sees
-//! every update. The recipe avoids three pitfalls:
+//! kazoo has no equivalent recipe, so this layout is specific to Otterkeeper. A kazoo `DataWatch`
+//! on the root sees every update. The recipe avoids three pitfalls:
 //!
-//! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader fetches all of them
-//!   in one request, which the server answers from a single state. Beyond a page of about 1 MiB,
-//!   that request must name the keys, and is repeated if they have changed.
+//! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader
+//!   fetches all of them in one request, which the server answers from a single state. Beyond a
+//!   page of about 1 MiB, that request must name the keys, and is repeated if they have changed.
 //! - *Direct edits.* Writing a key's znode leaves the root as it is. An update for a certain
 //!   version that finds a key newer than the root counts that edit as an update, and then fails.
-//! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it was applied.
+//! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it
+//!   was applied.
 
 mod look;
 
@@ -225,8 +227,8 @@ pub enum Written {
         /// The current version of the settings.
         version: i32,
     },
-    /// The update may or may not have been applied: the reply was lost, and other clients have updated the settings
-    /// since.
+    /// The update may or may not have been applied: the reply was lost, and other clients have
+    /// updated the settings since.
     Unknown,
     /// The server returned an error, or the root holds other data (`BadArguments`). Nothing was
     /// changed.
@@ -246,7 +248,8 @@ enum Writing {
     Counting,
     /// The update is being written in place of this version.
     Setting(i32),
-    /// The session is ending. Holds the version that an update without a reply was to replace, if any.
+    /// The session is ending. Holds the version that an update without a reply was to replace, if
+    /// any.
     Stopped(Option<i32>),
 }
 
@@ -261,8 +264,8 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Creates a writer for the settings under `path`, which is created if necessary. `unique` is a random ID that
-    /// identifies this writer's updates.
+    /// Creates a writer for the settings under `path`, which is created if necessary. `unique` is a
+    /// random ID that identifies this writer's updates.
     #[must_use]
     pub fn new(path: &str, unique: u128) -> Self {
         Self {
@@ -274,7 +277,8 @@ impl Writer {
         }
     }
 
-    /// Submits an update. Pending updates are buffered without limit, so the caller must apply backpressure.
+    /// Submits an update. Pending updates are buffered without limit, so the caller must apply
+    /// backpressure.
     pub fn update(&mut self, update: Update, out: &mut Out<Written>) {
         self.updates.push_back(update);
         if self.state == Writing::Idle {

@@ -1,4 +1,5 @@
-//! What all recipes share: the trait that a client's driver calls, and the dispatch of events to handlers.
+//! What all recipes share: the trait that a client's driver calls, and the dispatch of events to
+//! handlers.
 
 use alloc::string::String;
 use alloc::vec::Vec;

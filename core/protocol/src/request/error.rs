@@ -7,11 +7,13 @@ use serde::{Deserialize, Serialize};
 /// An error returned by the server. The discriminants are ZooKeeper's error codes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Error {
-    /// In the results of a failed multi: this operation preceded the failed one and was rolled back.
+    /// In the results of a failed multi: this operation preceded the failed one and was rolled
+    /// back.
     Ok = 0,
     /// An internal server error occurred.
     SystemError = -1,
-    /// In the results of a failed multi: this operation followed the failed one and was not attempted.
+    /// In the results of a failed multi: this operation followed the failed one and was not
+    /// attempted.
     RuntimeInconsistency = -2,
     /// The request is malformed, or larger than `NodeConfig::request_bytes`.
     MarshallingError = -5,
@@ -57,8 +59,8 @@ pub enum Error {
     QuotaExceeded = -125,
     /// The server is overloaded, or this client is sending too many requests.
     ThrottledOp = -127,
-    /// A write was retried after its cached reply was evicted, so it may or may not have been applied. ZooKeeper has no
-    /// equivalent error.
+    /// A write was retried after its cached reply was evicted, so it may or may not have been
+    /// applied. ZooKeeper has no equivalent error.
     OutcomeUnknown = -1_000,
 }
 

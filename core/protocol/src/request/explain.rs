@@ -97,7 +97,8 @@ pub enum SessionStatus {
         at: Moment,
         /// The leader that proposed the expiry.
         leader: NodeId,
-        /// How long the session was silent, excluding any time during which the leader itself was stalled.
+        /// How long the session was silent, excluding any time during which the leader itself was
+        /// stalled.
         silent_ms: u64,
     },
     /// The session is unknown: it never existed, or it ended before `since`.

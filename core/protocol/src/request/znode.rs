@@ -20,7 +20,8 @@ pub enum CreateMode {
     EphemeralSequential,
     /// Deleted once its last child has been deleted.
     Container,
-    /// Deleted once it has no children and its data has not been modified within the time to live (TTL).
+    /// Deleted once it has no children and its data has not been modified within the time to live
+    /// (TTL).
     Ttl {
         /// The time to live in milliseconds, from 1 to `MAX_TTL_MS`.
         ms: u64,
@@ -62,7 +63,8 @@ impl CreateMode {
 /// An authenticated identity of a client connection. ACL entries are matched against it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Identity {
-    /// The scheme: `ip`, `digest`, `sasl`, `x509`, or `super` for the identity that passes every check.
+    /// The scheme: `ip`, `digest`, `sasl`, `x509`, or `super` for the identity that passes every
+    /// check.
     pub scheme: String,
     /// The ID within the scheme.
     pub id: String,

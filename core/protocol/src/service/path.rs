@@ -10,7 +10,8 @@ pub const ZOOKEEPER: &str = "/zookeeper";
 pub const QUOTA: &str = "/zookeeper/quota";
 /// The znode that shows the members of the cluster. Only the cluster writes it.
 pub const CONFIG: &str = "/zookeeper/config";
-/// The znode that exists while the cluster mirrors a ZooKeeper. It holds the zxid of the last change that came from there.
+/// The znode that exists while the cluster mirrors a ZooKeeper. It holds the zxid of the last
+/// change that came from there.
 pub const MIRROR: &str = "/zookeeper/mirror";
 
 /// The rule that a path breaks. Its text is about the path: "it ends with /".
@@ -52,8 +53,9 @@ impl fmt::Display for InvalidPath {
 
 impl core::error::Error for InvalidPath {}
 
-/// Checks that a znode can have this path. The path begins with a slash and does not end with one, except for the
-/// root. No element is empty, "." or "..", and no character is one that ZooKeeper forbids.
+/// Checks that a znode can have this path. The path begins with a slash and does not end with one,
+/// except for the root. No element is empty, "." or "..", and no character is one that ZooKeeper
+/// forbids.
 ///
 /// # Errors
 /// The first broken rule.
@@ -85,7 +87,8 @@ pub fn check(path: &str) -> Result<(), InvalidPath> {
     }
 }
 
-/// Whether this is one of the usual paths, which need no closer look: printable ASCII, and no element begins with a dot.
+/// Whether this is one of the usual paths, which need no closer look: printable ASCII, and no
+/// element begins with a dot.
 #[inline]
 fn is_plain(path: &str) -> bool {
     // Without an early end, so that the processor looks at many bytes at once.
@@ -161,8 +164,8 @@ pub fn prefix(path: &str) -> Cow<'_, str> {
     }
 }
 
-/// ZooKeeper checks UTF-16 units and forbids surrogates, and with them every character beyond the basic
-/// plane.
+/// ZooKeeper checks UTF-16 units and forbids surrogates, and with them every character beyond the
+/// basic plane.
 fn is_forbidden(char: char) -> bool {
     matches!(
         char,

@@ -1,4 +1,5 @@
-//! Binary frames between a client and a server over a WebSocket. Each frame is one message in postcard.
+//! Binary frames between a client and a server over a WebSocket. Each frame is one message in
+//! postcard.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -89,11 +90,11 @@ pub fn decode_server(bytes: &[u8]) -> Result<ServerFrame, WireError> {
     })
 }
 
-/// `ServerFrame` for reading. The results of a multi cannot hold another multi, so that no bytes make the
-/// decoder recurse.
+/// `ServerFrame` for reading. The results of a multi cannot hold another multi, so that no bytes
+/// make the decoder recurse.
 ///
-/// `Response::Multi` itself is recursive, and programs match that variant. So the type stays as it is, and
-/// the decoder has this second definition of the same bytes.
+/// `Response::Multi` itself is recursive, and programs match that variant. So the type stays as it
+/// is, and the decoder has this second definition of the same bytes.
 #[derive(Deserialize)]
 enum Frame {
     Reply {

@@ -18,12 +18,13 @@ pub fn encode<T: Serialize>(format: Format, value: &T, out: &mut Vec<u8>) {
 #[inline]
 pub fn append(value: &impl Serialize, out: &mut impl BufMut) {
     let end = postcard::serialize_with_flavor(value, Append(out));
-    // Fails only if a value refuses to be serialised or a sequence hides its length; ours do neither.
+    // Fails only if a value refuses to be serialised or a sequence hides its length; ours do
+    // neither.
     debug_assert!(end.is_ok());
 }
 
-/// As `encode`, in a buffer of exactly the right length: a command stays in the log for long, and a buffer that
-/// grew would keep up to twice the memory.
+/// As `encode`, in a buffer of exactly the right length: a command stays in the log for long, and a
+/// buffer that grew would keep up to twice the memory.
 pub fn encoded<T: Serialize>(format: Format, value: &T) -> Bytes {
     let body = postcard::serialize_with_flavor(value, Size::default()).unwrap_or_default();
     let mut out = Vec::with_capacity(1 + body);

@@ -34,7 +34,8 @@ pub const DIRECTIVE: Format = Format {
     ..COMMAND
 };
 
-/// What the log holds beside commands: entries, votes, configurations and descriptions of snapshots.
+/// What the log holds beside commands: entries, votes, configurations and descriptions of
+/// snapshots.
 pub const LOG: Format = Format {
     name: "log record",
     version: 1,
@@ -71,8 +72,9 @@ pub const FLIGHT: Format = Format {
     version: 1,
 };
 
-/// Recorded runs. Version 2 adds ready replies and identified servers to the inputs of a node, and a setting of elections.
-/// Version 3 says which nodes were lean. Version 4 adds the settings for outages and slow disks.
+/// Recorded runs. Version 2 adds ready replies and identified servers to the inputs of a node, and
+/// a setting of elections. Version 3 says which nodes were lean. Version 4 adds the settings for
+/// outages and slow disks.
 pub const TRACE: Format = Format {
     name: "trace",
     version: 4,

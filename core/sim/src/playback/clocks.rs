@@ -1,7 +1,9 @@
-//! One time line out of the clocks of several members. No clock is trusted: a message arrives after it was sent, so each
-//! one says by how much the clock of its receiver is ahead at most, or at least.
+//! One time line out of the clocks of several members. No clock is trusted: a message arrives after
+//! it was sent, so each one says by how much the clock of its receiver is ahead at most, or at
+//! least.
 //!
-//! Clocks drift, and follow a date that was set, so the difference is found anew for each [`WINDOW`].
+//! Clocks drift, and follow a date that was set, so the difference is found anew for each
+//! [`WINDOW`].
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -11,8 +13,8 @@ use litemap::LiteMap;
 use crate::base::id::NodeId;
 use crate::base::time::Time;
 
-/// The time for which one difference holds, in microseconds. A heartbeat crosses each link many times within it, and a
-/// usual clock drifts by less than a message takes.
+/// The time for which one difference holds, in microseconds. A heartbeat crosses each link many
+/// times within it, and a usual clock drifts by less than a message takes.
 const WINDOW: u64 = 5_000_000;
 
 /// A message whose sender and receiver both have recorded it.
@@ -26,8 +28,8 @@ pub(super) struct Crossing {
     pub(super) arrived: Time,
 }
 
-/// What is added to the clock of a member, in microseconds: at some moments by that clock, in ascending order. Between
-/// them the correction changes steadily.
+/// What is added to the clock of a member, in microseconds: at some moments by that clock, in
+/// ascending order. Between them the correction changes steadily.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Correction(Vec<(Time, i64)>);
 
@@ -126,7 +128,8 @@ mod tests {
 
     const SECOND: u64 = 1_000_000;
 
-    /// Three members with clocks that are hours apart and drift. Only the first talks to the others.
+    /// Three members with clocks that are hours apart and drift. Only the first talks to the
+    /// others.
     #[test]
     fn clocks_that_differ_and_drift_are_lined_up_by_heartbeats() {
         let ids = [1, 2, 3].map(NodeId);

@@ -1,5 +1,6 @@
-//! A flight recording as a cluster that can be looked at, at any of its moments. It shows what the members have recorded,
-//! and nothing else: of a member without a recording, only what the others heard from it.
+//! A flight recording as a cluster that can be looked at, at any of its moments. It shows what the
+//! members have recorded, and nothing else: of a member without a recording, only what the others
+//! heard from it.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -39,7 +40,8 @@ pub struct Recording {
     ids: BTreeSet<NodeId>,
     moments: Arc<Vec<Moment>>,
     ways: Arc<Vec<Way>>,
-    /// The state at each [`GAP`]th moment, up to the last one that was reached: the way back begins there.
+    /// The state at each [`GAP`]th moment, up to the last one that was reached: the way back begins
+    /// there.
     marks: Vec<Standpoint>,
     at: Standpoint,
 }
@@ -72,8 +74,8 @@ struct State {
 }
 
 impl Recording {
-    /// Reads a file, and stands at its first moment. Of its records of usual messages, the newest `most` are taken; those
-    /// of elections and faults all are.
+    /// Reads a file, and stands at its first moment. Of its records of usual messages, the newest
+    /// `most` are taken; those of elections and faults all are.
     ///
     /// # Errors
     /// If the bytes are no recording, or a damaged one.
@@ -183,7 +185,8 @@ impl Recording {
         }
     }
 
-    /// Goes to the next moment, and says what happens there if it is something to tell. False at the end.
+    /// Goes to the next moment, and says what happens there if it is something to tell. False at
+    /// the end.
     pub fn advance(&mut self, events: &mut Vec<SimEvent>) -> bool {
         let moments = Arc::clone(&self.moments);
         let Some(moment) = moments.get(self.at.passed) else {

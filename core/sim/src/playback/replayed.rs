@@ -1,5 +1,5 @@
-//! The log of a recording, applied again. The same core that ran on the servers makes the state anew, and its digests must
-//! be those that the members have exchanged.
+//! The log of a recording, applied again. The same core that ran on the servers makes the state
+//! anew, and its digests must be those that the members have exchanged.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -31,7 +31,8 @@ pub struct Replayed {
     pub applied: (Index, Index),
     /// How many digests were equal.
     pub equal: u64,
-    /// The first state that differs: its index, the digest of the members and the one that was found.
+    /// The first state that differs: its index, the digest of the members and the one that was
+    /// found.
     pub differs: Option<(Index, u64, u64)>,
 }
 

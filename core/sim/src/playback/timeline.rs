@@ -1,5 +1,5 @@
-//! The records of several members as one sequence of moments. Messages are found again at their receivers, and tell what
-//! the clocks of the members show at the same time.
+//! The records of several members as one sequence of moments. Messages are found again at their
+//! receivers, and tell what the clocks of the members show at the same time.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -15,7 +15,8 @@ const LONGEST_WAY: Span = Span::from_ms(10_000);
 /// By how much two clocks may be apart after they were lined up.
 const APART: Span = Span::from_ms(5);
 
-/// A member without a recording that was silent for so long at the end is down, or cut off from all others.
+/// A member without a recording that was silent for so long at the end is down, or cut off from all
+/// others.
 const SILENCE: Span = Span::from_ms(2_000);
 
 /// The recording of one member.
@@ -86,7 +87,8 @@ pub(super) struct Timeline {
     pub(super) ways: Vec<Way>,
 }
 
-/// Messages that were sent and not yet found at their receivers: by ends and header, the times and ways.
+/// Messages that were sent and not yet found at their receivers: by ends and header, the times and
+/// ways.
 type Open = BTreeMap<(NodeId, NodeId, Header), VecDeque<(Time, usize)>>;
 
 impl Timeline {
@@ -254,8 +256,8 @@ impl Timeline {
         }
     }
 
-    /// Finds out when a process has ended: it was heard, and then no more until another one began or until the end of
-    /// the recording.
+    /// Finds out when a process has ended: it was heard, and then no more until another one began
+    /// or until the end of the recording.
     fn silences(&mut self, ids: &BTreeSet<NodeId>, members: &[Member], clocks: &Clocks) {
         let begin = self.moments.iter().map(|moment| moment.time).min();
         let saved = members.iter().map(|member| &member.recorder);

@@ -1,6 +1,6 @@
-//! A failing seed, made small: the faults that the seed drew become a list of interventions, and what the
-//! failure does not need is left out. The rest is written as a script, for people to read and for
-//! `tests/scripts`.
+//! A failing seed, made small: the faults that the seed drew become a list of interventions, and
+//! what the failure does not need is left out. The rest is written as a script, for people to read
+//! and for `tests/scripts`.
 
 use alloc::format;
 use alloc::string::String;
@@ -38,8 +38,8 @@ impl FailingRun {
     /// The usual limit of `shrink`.
     pub const RUNS: u32 = 600;
 
-    /// The run of a seed. `None` if the seed does not fail, or if it does not fail in the same way when its
-    /// faults come from a list.
+    /// The run of a seed. `None` if the seed does not fail, or if it does not fail in the same way
+    /// when its faults come from a list.
     #[must_use]
     pub fn of_seed(seed: u64, options: &SeedOptions) -> Option<Self> {
         let outcome = simulate_seed(seed, options);
@@ -56,8 +56,8 @@ impl FailingRun {
         (failure.name == case.failure.name).then_some(case)
     }
 
-    /// Looks for a smaller run that fails in the same way, in at most `runs` runs. `progress` gets the number
-    /// of runs so far and of the interventions that are left.
+    /// Looks for a smaller run that fails in the same way, in at most `runs` runs. `progress` gets
+    /// the number of runs so far and of the interventions that are left.
     #[must_use]
     pub fn shrink(self, runs: u32, mut progress: impl FnMut(u32, usize)) -> Self {
         let Ok(shrink) = Shrink::of(&self.record(), &Goal::Failure(self.failure.name)) else {

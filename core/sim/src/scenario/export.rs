@@ -1,5 +1,6 @@
-//! Writes a run for other programs. The run is executed again in slices, because most of what a time line or
-//! a log of clocks shows is not kept. A writer gets each event and each message, and makes the text.
+//! Writes a run for other programs. The run is executed again in slices, because most of what a
+//! time line or a log of clocks shows is not kept. A writer gets each event and each message, and
+//! makes the text.
 
 mod lanes;
 mod perfetto;

@@ -1,5 +1,5 @@
-//! Events, messages, requests and entries as lines of text. Tests print these lines, and conditions with
-//! `seen` match them, so the words do not change. The page has sentences of its own.
+//! Events, messages, requests and entries as lines of text. Tests print these lines, and conditions
+//! with `seen` match them, so the words do not change. The page has sentences of its own.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -276,7 +276,8 @@ pub fn payload(entry: &Entry) -> String {
     }
 }
 
-/// A configuration: `members 1,2`, `members 1,2 learners 3`, and while it is joint `members 1,2 from 2,3`.
+/// A configuration: `members 1,2`, `members 1,2 learners 3`, and while it is joint
+/// `members 1,2 from 2,3`.
 fn members(configuration: &Configuration) -> String {
     let list = |ids: &mut dyn Iterator<Item = NodeId>| {
         let ids: Vec<String> = ids.map(|id| id.to_string()).collect();

@@ -20,8 +20,8 @@ pub enum Goal {
     SplitVotes(u32),
     /// The cluster has a new leader, after the first process to end has left it without one.
     Outage,
-    /// The first invariant to break has this name. `liveness` means that none breaks, and that the healed
-    /// cluster does not recover.
+    /// The first invariant to break has this name. `liveness` means that none breaks, and that the
+    /// healed cluster does not recover.
     Failure(&'static str),
 }
 
@@ -137,8 +137,8 @@ impl Judge {
         is_reached.then_some(true)
     }
 
-    /// Whether a run whose time is over has reached its goal. To see whether the cluster recovers, it is
-    /// healed.
+    /// Whether a run whose time is over has reached its goal. To see whether the cluster recovers,
+    /// it is healed.
     pub(super) fn last_verdict(&mut self, sim: &mut Sim) -> bool {
         let failure = match self {
             Self::Failure { .. } => recover(sim),

@@ -1,6 +1,6 @@
-//! Reads lessons. A lesson has a cluster and steps. Each step has lines that show how it is done, and checks
-//! that see whether it was done, in whatever way. The page has the texts of a lesson in each language, under
-//! the names of lesson and step.
+//! Reads lessons. A lesson has a cluster and steps. Each step has lines that show how it is done,
+//! and checks that see whether it was done, in whatever way. The page has the texts of a lesson in
+//! each language, under the names of lesson and step.
 //!
 //! ```text
 //! lesson roles
@@ -14,10 +14,10 @@
 //! check seen * is pre-candidate
 //! ```
 //!
-//! A check holds at this moment, or has been `seen` since the step began. In a pattern `*` stands for one
-//! word. A number in front says how often, `most` how often at most, and `never` not at all. A step with
-//! `nodes` of its own, and `begin` after it, begins another scene: a fresh cluster for this step and those
-//! that follow. A step without lines is only read.
+//! A check holds at this moment, or has been `seen` since the step began. In a pattern `*` stands
+//! for one word. A number in front says how often, `most` how often at most, and `never` not at
+//! all. A step with `nodes` of its own, and `begin` after it, begins another scene: a fresh cluster
+//! for this step and those that follow. A step without lines is only read.
 
 use alloc::borrow::ToOwned;
 use alloc::format;
@@ -65,7 +65,8 @@ pub struct Step {
     pub scene: usize,
     /// The lines that show how the step is done.
     pub actions: Vec<Order>,
-    /// The conditions that must hold at once for the step to be done. A step that is only read has none.
+    /// The conditions that must hold at once for the step to be done. A step that is only read has
+    /// none.
     pub checks: Vec<String>,
 }
 
@@ -279,8 +280,8 @@ impl Progress {
         }
     }
 
-    /// Whether each condition holds at this moment. One that cannot be judged, such as a condition about a
-    /// member that is down, does not hold.
+    /// Whether each condition holds at this moment. One that cannot be judged, such as a condition
+    /// about a member that is down, does not hold.
     #[must_use]
     pub fn each(&self, sim: &Sim) -> Vec<bool> {
         let one = |condition: &Condition| match condition {
@@ -308,7 +309,8 @@ impl Progress {
     }
 }
 
-/// Whether a line begins with these words, where `*` stands for any word, or for a client without a letter.
+/// Whether a line begins with these words, where `*` stands for any word, or for a client without a
+/// letter.
 fn fits(pattern: &[String], text: &str) -> bool {
     let words: Vec<&str> = text.split_whitespace().take(pattern.len() + 8).collect();
     begins(pattern, &words)

@@ -13,8 +13,9 @@ use crate::base::time::Span;
 use crate::node::View;
 use crate::sim::Sim;
 
-/// Reads a member: a number, `leader`, `follower` (the first that runs and can be reached), `isolated` (the
-/// first that is isolated) or `behind` (the first that runs and lacks a committed entry).
+/// Reads a member: a number, `leader`, `follower` (the first that runs and can be reached),
+/// `isolated` (the first that is isolated) or `behind` (the first that runs and lacks a committed
+/// entry).
 pub(super) fn node(sim: &Sim, text: &str) -> Result<NodeId, String> {
     let leader = sim.leader();
     let found = match text {

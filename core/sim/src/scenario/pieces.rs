@@ -1,5 +1,5 @@
-//! Chooses which pieces of a list to leave out, one after the other. This is delta debugging (Zeller and
-//! Hildebrandt, "Simplifying and Isolating Failure-Inducing Input").
+//! Chooses which pieces of a list to leave out, one after the other. This is delta debugging
+//! (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input").
 
 use core::ops::Range;
 

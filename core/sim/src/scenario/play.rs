@@ -45,8 +45,8 @@ impl ScriptError {
     }
 }
 
-/// Plays one line after the first: `run 2s`, `at 1500us`, `event 120 at 1500us`, `until leader`, `expect
-/// same`, `recover`, `digest 0123456789abcdef`, or a line that [`parse_actions`] reads.
+/// Plays one line after the first: `run 2s`, `at 1500us`, `event 120 at 1500us`, `until leader`,
+/// `expect same`, `recover`, `digest 0123456789abcdef`, or a line that [`parse_actions`] reads.
 ///
 /// # Errors
 /// The reason why the line fails.
@@ -101,8 +101,8 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
     Ok(())
 }
 
-/// Plays a whole script, and returns the cluster at its end. The lines that only stories in `tests/scripts`
-/// have are skipped: their head, their outcome, and what they print.
+/// Plays a whole script, and returns the cluster at its end. The lines that only stories in
+/// `tests/scripts` have are skipped: their head, their outcome, and what they print.
 ///
 /// # Errors
 /// The first line that fails, and why.

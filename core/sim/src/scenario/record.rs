@@ -1,6 +1,6 @@
-//! A run up to a moment, as a script: the cluster with its seed, the interventions with their moments, and
-//! the digest at the end. No line of it depends on the state of the cluster, so the script can be read
-//! without being played.
+//! A run up to a moment, as a script: the cluster with its seed, the interventions with their
+//! moments, and the digest at the end. No line of it depends on the state of the cluster, so the
+//! script can be read without being played.
 //!
 //! ```text
 //! nodes 5 seed 42 workload 0
@@ -39,8 +39,8 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
-    /// Records the run of a cluster up to this moment. Drawn faults are left out, because the seed draws them
-    /// again.
+    /// Records the run of a cluster up to this moment. Drawn faults are left out, because the seed
+    /// draws them again.
     #[must_use]
     pub fn of(sim: &Sim) -> Self {
         Self {

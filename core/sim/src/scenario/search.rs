@@ -1,5 +1,5 @@
-//! Looks for a run that shows something. The search draws damage for one seed after the other, and shortens
-//! the first run that reaches the goal. It works in slices.
+//! Looks for a run that shows something. The search draws damage for one seed after the other, and
+//! shortens the first run that reaches the goal. It works in slices.
 
 use alloc::string::String;
 use alloc::vec;
@@ -92,7 +92,8 @@ impl Wanted {
     }
 }
 
-/// A line that intervenes. It may name members by their state, and is skipped where that makes no sense.
+/// A line that intervenes. It may name members by their state, and is skipped where that makes no
+/// sense.
 struct Line(&'static str);
 
 impl Intervene for Line {
@@ -104,8 +105,8 @@ impl Intervene for Line {
     }
 }
 
-/// The first second belongs to the first election. Damage comes in the seconds after that, and the run goes
-/// on for some more.
+/// The first second belongs to the first election. Damage comes in the seconds after that, and the
+/// run goes on for some more.
 const QUIET: Span = Span::from_ms(1_000);
 const DAMAGE: Span = Span::from_ms(4_000);
 const AFTER: Span = Span::from_ms(4_000);

@@ -1,5 +1,5 @@
-//! The settings of nodes that the first line of a script names with one value each. One table serves reading and writing,
-//! so that every run of the swarm can be written as a script.
+//! The settings of nodes that the first line of a script names with one value each. One table
+//! serves reading and writing, so that every run of the swarm can be written as a script.
 
 use alloc::format;
 use alloc::string::{String, ToString};

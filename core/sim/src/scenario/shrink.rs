@@ -1,9 +1,10 @@
-//! Makes a run short: it keeps as few interventions as the goal needs, and takes as little time. Pieces are
-//! left out as long as the run still reaches its goal. Then links and disks become calmer and the cluster
-//! smaller, where that is allowed. At last the interventions come sooner.
+//! Makes a run short: it keeps as few interventions as the goal needs, and takes as little time.
+//! Pieces are left out as long as the run still reaches its goal. Then links and disks become
+//! calmer and the cluster smaller, where that is allowed. At last the interventions come sooner.
 //!
-//! This works because each cause has a random stream of its own: without one intervention, a run is the same
-//! up to the moment of that intervention. The work is done in slices, so that a page can show the progress.
+//! This works because each cause has a random stream of its own: without one intervention, a run is
+//! the same up to the moment of that intervention. The work is done in slices, so that a page can
+//! show the progress.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -33,15 +34,15 @@ const FEWEST: u8 = 3;
 enum Stage {
     /// The run as it was.
     Whole,
-    /// Without some interventions. `before` is their number at the beginning of this pass; passes go on until
-    /// one leaves none out.
+    /// Without some interventions. `before` is their number at the beginning of this pass; passes
+    /// go on until one leaves none out.
     Fewer { pieces: Pieces, before: usize },
     /// In a calmer world, by the change with this number.
     Calmer { change: usize, changed: bool },
     /// In a cluster of this size, perhaps with twice the time, because fewer members may need more.
     Smaller { nodes: u8, slow: bool },
-    /// With less time before the intervention at this place: without a part of the wait, where 1 stands for a
-    /// half and 2 for a quarter.
+    /// With less time before the intervention at this place: without a part of the wait, where 1
+    /// stands for a half and 2 for a quarter.
     Sooner { place: usize, part: u32 },
 }
 
@@ -156,8 +157,8 @@ impl Shrink {
         (self.before, self.interventions.len())
     }
 
-    /// The length of the run at the beginning, and the time that the shortest run so far takes to reach the
-    /// goal.
+    /// The length of the run at the beginning, and the time that the shortest run so far takes to
+    /// reach the goal.
     #[must_use]
     pub fn spans(&self) -> (Span, Span) {
         let best = self.best.as_ref();
@@ -271,7 +272,8 @@ impl Shrink {
                     };
                 }
                 Stage::Calmer { change, changed } => {
-                    // Only failures may be moved into a calmer world; other runs are shown in their own.
+                    // Only failures may be moved into a calmer world; other runs are shown in their
+                    // own.
                     let is_failure = matches!(self.judge, Judge::Failure { .. });
                     if let Some(calm) = CALMER.get(*change).filter(|_| is_failure) {
                         let mut config = self.config.clone();
@@ -307,8 +309,8 @@ impl Shrink {
         }
     }
 
-    /// All interventions, in a cluster of at least this size. Members that an intervention happens to come
-    /// first.
+    /// All interventions, in a cluster of at least this size. Members that an intervention happens
+    /// to come first.
     fn in_smaller_cluster(&mut self, nodes: u8, slow: bool) -> Option<Vec<(Time, SimAction)>> {
         let mut copy = self.interventions.clone();
         let named = copy.iter_mut().flat_map(|(_, one)| one.about());
@@ -354,8 +356,8 @@ impl Shrink {
     }
 }
 
-/// How much longer a run may take with fewer interventions. A failing run fails within its time, or while the
-/// cluster should recover.
+/// How much longer a run may take with fewer interventions. A failing run fails within its time, or
+/// while the cluster should recover.
 const fn longer(goal: &Goal) -> Span {
     match goal {
         Goal::Failure(_) => Span(0),

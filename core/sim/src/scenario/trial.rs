@@ -1,5 +1,5 @@
-//! A run that is tried, in slices: a cluster, the interventions with their moments, and the judge that
-//! watches the run.
+//! A run that is tried, in slices: a cluster, the interventions with their moments, and the judge
+//! that watches the run.
 
 use alloc::vec::Vec;
 
@@ -47,8 +47,8 @@ impl<I: Intervene> Trial<I> {
         }
     }
 
-    /// Executes at most `events` events, and subtracts them. Returns whether the run has reached its goal,
-    /// once that is known.
+    /// Executes at most `events` events, and subtracts them. Returns whether the run has reached
+    /// its goal, once that is known.
     pub(super) fn advance(&mut self, events: &mut u64) -> Option<bool> {
         loop {
             for event in self.sim.take_events() {

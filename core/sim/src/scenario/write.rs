@@ -1,5 +1,5 @@
-//! Writes the settings of a run and its interventions as lines of a script. `intervention` reads the same
-//! words.
+//! Writes the settings of a run and its interventions as lines of a script. `intervention` reads
+//! the same words.
 
 use alloc::format;
 use alloc::string::String;
@@ -14,7 +14,8 @@ use crate::recipe::lock::Kind;
 use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
 use crate::sim::{ClientId, SimAction, SimSettings, Workload};
 
-/// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual ones.
+/// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual
+/// ones.
 #[must_use]
 pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     let mut usual = SimSettings::new(config.nodes);

@@ -13,8 +13,8 @@ use crate::request::Request;
 const VISITOR_TIMEOUT_MS: u32 = 10_000;
 
 impl Sim {
-    /// Makes an intervention at `now()`. One that makes no sense, such as killing a node that is down, does
-    /// nothing.
+    /// Makes an intervention at `now()`. One that makes no sense, such as killing a node that is
+    /// down, does nothing.
     pub fn intervene(&mut self, intervention: &SimAction) {
         let timed = TimedAction {
             event: self.events,
@@ -281,7 +281,8 @@ impl Sim {
     fn deliver_flight(&mut self, id: FlightId) {
         let now = self.now;
         self.net.reschedule(id, now);
-        // Earlier messages of the same client connection are due at this moment too, and arrive first.
+        // Earlier messages of the same client connection are due at this moment too, and arrive
+        // first.
         while self.net.flight(id).is_some() && self.net.deadline() <= now {
             if let Some(flight) = self.net.arrive() {
                 self.deliver(flight);

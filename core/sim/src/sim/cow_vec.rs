@@ -1,5 +1,5 @@
-//! A numbered sequence that grows at the end and can lose items at both ends. It is kept in shared chunks: a
-//! clone copies a few pointers, and a change after it copies one chunk.
+//! A numbered sequence that grows at the end and can lose items at both ends. It is kept in shared
+//! chunks: a clone copies a few pointers, and a change after it copies one chunk.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

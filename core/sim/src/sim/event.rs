@@ -1,4 +1,5 @@
-//! The events of a run as values. The page makes its story, its markers and its time line from them.
+//! The events of a run as values. The page makes its story, its markers and its time line from
+//! them.
 
 use alloc::string::String;
 
@@ -155,8 +156,8 @@ pub enum ClientEvent {
         /// The request.
         request: Request,
     },
-    /// The client repeated a request on another connection, because the connection before ended without a
-    /// reply.
+    /// The client repeated a request on another connection, because the connection before ended
+    /// without a reply.
     CalledAgain {
         /// The number of the call.
         tag: u64,
@@ -179,7 +180,8 @@ pub enum ClientEvent {
     Watch(WatchEvent),
     /// A recipe of the client has news.
     Recipe(RecipeEvent),
-    /// The client wrote to the store that a lock protects, because it believes that it holds the lock.
+    /// The client wrote to the store that a lock protects, because it believes that it holds the
+    /// lock.
     Stored {
         /// The path of the lock.
         path: String,

@@ -1,5 +1,5 @@
-//! The simulator's hash, for digests and for comparing logs. It is fast and the same on every target, but not
-//! cryptographic.
+//! The simulator's hash, for digests and for comparing logs. It is fast and the same on every
+//! target, but not cryptographic.
 
 /// Adds a number to a hash.
 pub(crate) const fn mix(hash: u64, value: u64) -> u64 {

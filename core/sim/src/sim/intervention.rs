@@ -17,8 +17,8 @@ use crate::request::Request;
 /// A change to a running cluster. Variants that can be undone name their opposite.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SimAction {
-    /// Ends a member's process, with chance deciding which records survive that were not synced. `Restart`
-    /// starts it again.
+    /// Ends a member's process, with chance deciding which records survive that were not synced.
+    /// `Restart` starts it again.
     Kill(NodeId),
     /// Ends a member's process. Exactly `keep` of the records that were not synced survive.
     Crash {
@@ -31,7 +31,8 @@ pub enum SimAction {
     Restart(NodeId),
     /// Pauses a member's process, and what arrives waits. `Resume` ends this.
     Pause(NodeId),
-    /// Lets a paused process go on, which gets all that has waited in one call. The opposite of `Pause`.
+    /// Lets a paused process go on, which gets all that has waited in one call. The opposite of
+    /// `Pause`.
     Resume(NodeId),
     /// Cuts all links between a member and the others; clients still reach it. `Rejoin` ends this.
     Isolate(NodeId),
@@ -150,7 +151,8 @@ pub enum SimAction {
     },
     /// Makes a leader keep its leadership after all. The opposite of `Transfer`.
     CancelTransfer(NodeId),
-    /// Asks a member for a new configuration. The member refuses if the configuration has changed meanwhile.
+    /// Asks a member for a new configuration. The member refuses if the configuration has changed
+    /// meanwhile.
     Members {
         /// The member that is asked.
         node: NodeId,
@@ -159,11 +161,13 @@ pub enum SimAction {
         /// The learners.
         learners: Vec<NodeId>,
     },
-    /// Ends a member's process and loses its disk. The member boots on an empty disk, as another replica.
+    /// Ends a member's process and loses its disk. The member boots on an empty disk, as another
+    /// replica.
     Wipe(NodeId),
     /// Pauses a client's process, while the timeout of its session runs. `ResumeClient` ends this.
     PauseClient(ClientId),
-    /// Lets a paused client go on, which then handles what has arrived. The opposite of `PauseClient`.
+    /// Lets a paused client go on, which then handles what has arrived. The opposite of
+    /// `PauseClient`.
     ResumeClient(ClientId),
     /// Gives a command to a recipe of a client.
     Recipe {
@@ -172,14 +176,16 @@ pub enum SimAction {
         /// The command.
         command: RecipeCommand,
     },
-    /// Makes one direction of a link hold back all messages, also those under way. `Unclog` ends this.
+    /// Makes one direction of a link hold back all messages, also those under way. `Unclog` ends
+    /// this.
     Clog {
         /// The sending member.
         from: NodeId,
         /// The receiving member.
         to: NodeId,
     },
-    /// Lets the messages that a link held back arrive, all at once and in order. The opposite of `Clog`.
+    /// Lets the messages that a link held back arrive, all at once and in order. The opposite of
+    /// `Clog`.
     Unclog {
         /// The sending member.
         from: NodeId,
@@ -190,8 +196,8 @@ pub enum SimAction {
     ClockRate {
         /// The member.
         node: NodeId,
-        /// The rate, where 1,000 is true time. It stays within [`DRIFT_PER_MILLE`](super::DRIFT_PER_MILLE) of
-        /// that.
+        /// The rate, where 1,000 is true time. It stays within
+        /// [`DRIFT_PER_MILLE`](super::DRIFT_PER_MILLE) of that.
         per_mille: u32,
     },
     /// Makes a member's clock jump forward.
@@ -211,12 +217,12 @@ pub enum SimAction {
         timeout_ms: u32,
         /// Whether the client accepts a member without a leader, for reads.
         read_only: bool,
-        /// Whether the client repeats, by number, the requests that a lost connection left without a reply.
-        /// Each change is then made once; otherwise the outcome stays unknown.
+        /// Whether the client repeats, by number, the requests that a lost connection left without
+        /// a reply. Each change is then made once; otherwise the outcome stays unknown.
         repeat: bool,
     },
-    /// Makes a client write to the store that a lock protects, if the client believes that it holds the lock.
-    /// The store lies outside of the cluster, and knows nothing of sessions.
+    /// Makes a client write to the store that a lock protects, if the client believes that it holds
+    /// the lock. The store lies outside of the cluster, and knows nothing of sessions.
     Store {
         /// The client. A paused client writes when it resumes, before it handles what has arrived.
         client: ClientId,
@@ -227,10 +233,11 @@ pub enum SimAction {
         /// Whether the store checks the fencing token.
         fenced: bool,
     },
-    /// Copies a member's disk, as a crash at this moment would leave it. `PutBackDisk` uses the copy.
+    /// Copies a member's disk, as a crash at this moment would leave it. `PutBackDisk` uses the
+    /// copy.
     CopyDisk(NodeId),
-    /// Ends a member's process, and boots it on the copy of its disk: the same replica, without the records
-    /// since the copy. Does nothing without a `CopyDisk` before.
+    /// Ends a member's process, and boots it on the copy of its disk: the same replica, without the
+    /// records since the copy. Does nothing without a `CopyDisk` before.
     PutBackDisk(NodeId),
     /// Asks the leader to raise the feature level to this one.
     RaiseLevel(u32),
@@ -265,8 +272,8 @@ impl SimAction {
         members.into_iter()
     }
 
-    /// The same intervention in a cluster where the `known` members are numbered from 1, and the others are
-    /// missing.
+    /// The same intervention in a cluster where the `known` members are numbered from 1, and the
+    /// others are missing.
     #[must_use]
     pub(crate) fn renumbered(&self, known: &[NodeId]) -> Self {
         let number = |id: &NodeId| {
@@ -292,8 +299,8 @@ impl SimAction {
         copy
     }
 
-    /// The members that the intervention happens to. Those that a client knows or an operator asks for are
-    /// not among them.
+    /// The members that the intervention happens to. Those that a client knows or an operator asks
+    /// for are not among them.
     pub(crate) fn about(&mut self) -> Vec<&mut NodeId> {
         match self {
             Self::Kill(id)

@@ -17,7 +17,8 @@ use crate::node::{Inheritance, NodeInput, SnapshotImage};
 use crate::wire::message::PeerMessage;
 
 impl Sim {
-    /// Plants a flaw in every member, now and after each restart, and in new clients. It has no effect without the feature `planted`.
+    /// Plants a flaw in every member, now and after each restart, and in new clients. It has no
+    /// effect without the feature `planted`.
     pub fn plant(&mut self, flaw: Flaw) {
         self.flaw = Some(flaw);
         for member in &mut self.members {
@@ -78,7 +79,8 @@ impl Sim {
             .is_some_and(|member| member.level < FEATURE_LEVEL)
     }
 
-    /// Whether a member ignores this message because it runs an earlier version. It may only be asked for its level.
+    /// Whether a member ignores this message because it runs an earlier version. It may only be
+    /// asked for its level.
     pub(crate) fn is_too_new(&mut self, id: NodeId, message: &PeerMessage) -> bool {
         let ignores = self
             .member(id)
@@ -112,8 +114,8 @@ impl Sim {
         }
     }
 
-    /// Replaces a cluster whose members are all down by a new one of member `id`, as `restore` and `recover` do. The
-    /// other members start on empty disks, and the clients live on.
+    /// Replaces a cluster whose members are all down by a new one of member `id`, as `restore` and
+    /// `recover` do. The other members start on empty disks, and the clients live on.
     pub(crate) fn found_anew(&mut self, id: NodeId, data: Inheritance) {
         for id in self.nodes() {
             self.replace_disk(id);

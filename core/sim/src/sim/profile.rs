@@ -13,13 +13,13 @@ use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
 pub struct SimSettings {
     /// The number of members, 1 to 9. Members are numbered from 1.
     pub nodes: u8,
-    /// The first configuration of the cluster has the members from 1 up to this one; `None` means all. The
-    /// others boot empty and wait until they are added.
+    /// The first configuration of the cluster has the members from 1 up to this one; `None` means
+    /// all. The others boot empty and wait until they are added.
     pub voters: Option<u8>,
     /// The settings of every node. The simulator fills in `id`, `members` and `planted`.
     pub node: NodeConfig,
-    /// The feature level of the data with `begins_after`. Without it, the cluster is founded at this
-    /// level, but never below [`OLDEST_LEVEL`](crate::config::OLDEST_LEVEL).
+    /// The feature level of the data with `begins_after`. Without it, the cluster is founded at
+    /// this level, but never below [`OLDEST_LEVEL`](crate::config::OLDEST_LEVEL).
     pub level: u32,
     /// The state of every link at the start.
     pub link: LinkProfile,
@@ -33,8 +33,8 @@ pub struct SimSettings {
     pub faults: Option<Faults>,
     /// A planted bug of every member. It has no effect without the feature `planted`.
     pub planted: Option<Flaw>,
-    /// The cluster begins after this entry, as one that was restored from a backup: all that comes before is in a
-    /// snapshot. With 0, the disks are empty.
+    /// The cluster begins after this entry, as one that was restored from a backup: all that comes
+    /// before is in a snapshot. With 0, the disks are empty.
     pub begins_after: Index,
     /// Virtual time at the start.
     pub start: Time,
@@ -47,7 +47,8 @@ pub struct SimSettings {
     /// What each member's memory budget allows the tree and the log. The last value also applies to
     /// further members. With none, members have no budget and report no facts.
     pub(crate) shares: Vec<u64>,
-    /// Whether disks fill up, and files and snapshots get damaged, until `SimAction::Faults(false)`.
+    /// Whether disks fill up, and files and snapshots get damaged, until
+    /// `SimAction::Faults(false)`.
     pub(crate) mishaps: bool,
 }
 
@@ -125,8 +126,8 @@ pub struct LinkProfile {
 }
 
 impl LinkProfile {
-    /// A link with delays of `min_ms` to `max_ms` milliseconds that neither loses, repeats nor reorders
-    /// messages.
+    /// A link with delays of `min_ms` to `max_ms` milliseconds that neither loses, repeats nor
+    /// reorders messages.
     #[must_use]
     pub const fn new(min_ms: u64, max_ms: u64) -> Self {
         Self {
@@ -153,15 +154,15 @@ pub struct DiskProfile {
 pub struct Workload {
     /// The number of clients.
     pub clients: u32,
-    /// Operations per virtual second of all clients together, as long as the cluster keeps up. With 0, the
-    /// clients are added by the first `SimAction::Workload` with a higher rate.
+    /// Operations per virtual second of all clients together, as long as the cluster keeps up. With
+    /// 0, the clients are added by the first `SimAction::Workload` with a higher rate.
     pub ops_per_second: u32,
     /// Writes among a thousand operations.
     pub write_per_mille: u32,
     /// The session timeout that the clients ask for.
     pub timeout_ms: u32,
-    /// Whether the clients repeat the requests that a lost connection left without a reply. If not, the
-    /// outcomes of these calls stay unknown, as with ZooKeeper's clients.
+    /// Whether the clients repeat the requests that a lost connection left without a reply. If not,
+    /// the outcomes of these calls stay unknown, as with ZooKeeper's clients.
     pub repeat: bool,
 }
 
@@ -177,8 +178,8 @@ impl Default for Workload {
     }
 }
 
-/// Which faults come by themselves. The kind of each fault is drawn by these weights, and a kind of weight 0
-/// never comes.
+/// Which faults come by themselves. The kind of each fault is drawn by these weights, and a kind of
+/// weight 0 never comes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Faults {
     /// Mean time between two faults.
@@ -227,10 +228,10 @@ pub struct Faults {
     pub members: u32,
     /// The fewest voters that such an operator asks for.
     pub least_voters: u8,
-    /// A member loses its disk and is added again later. This happens only while all other members have kept
-    /// theirs.
+    /// A member loses its disk and is added again later. This happens only while all other members
+    /// have kept theirs.
     pub wipe: u32,
-    /// Members end and restart within moments, one after the other, in the middle of the elections that
-    /// follow.
+    /// Members end and restart within moments, one after the other, in the middle of the elections
+    /// that follow.
     pub bounce: u32,
 }

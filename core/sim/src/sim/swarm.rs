@@ -327,8 +327,8 @@ fn mix_versions(sim: &mut Sim, level: u32, rng: &mut Rng) -> bool {
     !old.is_empty()
 }
 
-/// A hash over every hundredth digest of a seed's cluster, up to this number of events. It is the same
-/// natively and in wasm.
+/// A hash over every hundredth digest of a seed's cluster, up to this number of events. It is the
+/// same natively and in wasm.
 #[must_use]
 pub fn digest_of_seed(seed: u64, events: u64) -> u64 {
     let (config, _) = plan_seed(seed, &SeedOptions::default());

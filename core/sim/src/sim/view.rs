@@ -1,4 +1,5 @@
-//! The visible state of a simulated cluster beside its nodes: messages under way, links, disks and clients.
+//! The visible state of a simulated cluster beside its nodes: messages under way, links, disks and
+//! clients.
 
 use alloc::sync::Arc;
 
@@ -11,13 +12,14 @@ use crate::raft::message::Vote;
 use crate::request::{CloseReason, Reply, Request, WatchEvent};
 use crate::wire::message::PeerMessage;
 
-/// The number of a simulated client. Clients of interventions have numbers below 1,000; those of the workload
-/// count up from 1,000.
+/// The number of a simulated client. Clients of interventions have numbers below 1,000; those of
+/// the workload count up from 1,000.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ClientId(pub u32);
 
-/// The number of a message under way. It is unique in a run, and the same whenever the run is executed again.
+/// The number of a message under way. It is unique in a run, and the same whenever the run is
+/// executed again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FlightId(pub u64);
@@ -70,8 +72,8 @@ impl Packet {
     }
 }
 
-/// The content of a message. Messages between members can be lost, repeated and reordered. Those of a client
-/// connection keep their order, and the loss of one breaks the connection.
+/// The content of a message. Messages between members can be lost, repeated and reordered. Those of
+/// a client connection keep their order, and the loss of one breaks the connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum PacketBody {
     /// A message from member to member.

@@ -1,6 +1,6 @@
-//! Draws what a client of the workload does next: writes to registers that all clients share, znodes that
-//! come and go, a queue, transactions, reads with watches, and the life of its session. `service` has the
-//! rest. Every write carries a mark, by which the oracle knows it.
+//! Draws what a client of the workload does next: writes to registers that all clients share,
+//! znodes that come and go, a queue, transactions, reads with watches, and the life of its session.
+//! `service` has the rest. Every write carries a mark, by which the oracle knows it.
 
 pub(super) mod client;
 pub(super) mod contender;
@@ -116,7 +116,8 @@ impl Worker {
         self.service.begin_anew();
     }
 
-    /// Draws the next operation. `tag` is the number of its call, and `stays` the client's persistent watch.
+    /// Draws the next operation. `tag` is the number of its call, and `stays` the client's
+    /// persistent watch.
     pub(crate) fn draw(
         &mut self,
         now: Time,
@@ -235,8 +236,8 @@ impl Worker {
         create(format!("{QUEUE}/{mark}-"), mark, mode)
     }
 
-    /// A transaction on two registers, and sometimes more. An old version or a toggle in another state makes
-    /// it fail as a whole.
+    /// A transaction on two registers, and sometimes more. An old version or a toggle in another
+    /// state makes it fail as a whole.
     fn several(&mut self, register: u64, mark: String) -> Vec<Op> {
         let other = (register + 1 + self.rng.below(REGISTERS - 1)) % REGISTERS;
         let mut ops = Vec::new();

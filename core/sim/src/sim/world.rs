@@ -1,4 +1,5 @@
-//! What a simulated node runs in: the network, its disk, its clock, its driver, and the faults that strike them.
+//! What a simulated node runs in: the network, its disk, its clock, its driver, and the faults that
+//! strike them.
 
 pub(super) mod clock;
 pub(super) mod disk;

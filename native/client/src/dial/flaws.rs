@@ -29,7 +29,8 @@ const NAMELESS: &str = "has no subjectAltName, and the common name does not coun
     `-addext subjectAltName=DNS:HOST` to `openssl req -x509`, or `-extfile <(echo subjectAltName=DNS:HOST)` to \
     `openssl x509 -req` (IP:ADDRESS for an address)";
 
-/// What an error says about a certificate, as the rest of a sentence that starts with "the certificate".
+/// What an error says about a certificate, as the rest of a sentence that starts with "the
+/// certificate".
 #[must_use]
 pub fn explain(error: &Error) -> Option<&'static str> {
     let Error::InvalidCertificate(error) = error else {
@@ -82,8 +83,8 @@ pub fn flaw(certificate: &CertificateDer<'_>) -> Option<&'static str> {
     }
 }
 
-/// Waits until the server has judged the client's certificate, which in TLS 1.3 happens after the client's handshake ends.
-/// An alert means no, and a session ticket yes.
+/// Waits until the server has judged the client's certificate, which in TLS 1.3 happens after the
+/// client's handshake ends. An alert means no, and a session ticket yes.
 pub(super) async fn await_verdict(stream: &mut TlsStream<TcpStream>) -> io::Result<()> {
     // Servers send no data before the first request, so this read consumes none.
     let verdict = poll_fn(|cx| {
@@ -97,7 +98,8 @@ pub(super) async fn await_verdict(stream: &mut TlsStream<TcpStream>) -> io::Resu
     timeout(VERDICT_LIMIT, verdict).await.unwrap_or(Ok(()))
 }
 
-/// Rewords a failed handshake. `own_flaw` says what is wrong with the client's certificate, if anything.
+/// Rewords a failed handshake. `own_flaw` says what is wrong with the client's certificate, if
+/// anything.
 pub(super) fn of_handshake(error: io::Error, own_flaw: Option<&str>) -> io::Error {
     let Some(cause) = error.get_ref().and_then(|error| error.downcast_ref()) else {
         return error;
@@ -112,7 +114,8 @@ pub(super) fn of_handshake(error: io::Error, own_flaw: Option<&str>) -> io::Erro
     failed(&why)
 }
 
-/// The error for a server that accepted the connection, so that nobody takes it for one that is down.
+/// The error for a server that accepted the connection, so that nobody takes it for one that is
+/// down.
 pub(super) fn failed(why: &dyn Display) -> io::Error {
     io::Error::new(
         ErrorKind::InvalidData,

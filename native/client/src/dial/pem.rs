@@ -11,7 +11,8 @@ use rustls::{ClientConfig, RootCertStore};
 use super::Tls;
 pub use super::flaws::{explain, flaw};
 
-/// The configuration of a client, and why servers will refuse its certificate, if that is foreseeable.
+/// The configuration of a client, and why servers will refuse its certificate, if that is
+/// foreseeable.
 pub(super) fn config(tls: &Tls) -> io::Result<(ClientConfig, Option<String>)> {
     let mut trusted = RootCertStore::empty();
     match &tls.authorities {
@@ -103,7 +104,8 @@ pub fn unfit(error: &rustls::Error, certificate: &Path, key: &Path) -> io::Error
     })
 }
 
-/// The text without blanks and byte-order marks around its lines. Concatenated files have marks in the middle.
+/// The text without blanks and byte-order marks around its lines. Concatenated files have marks in
+/// the middle.
 fn normalised(pem: &[u8], file: &Path) -> io::Result<String> {
     if pem.starts_with(&[0xFF, 0xFE]) || pem.starts_with(&[0xFE, 0xFF]) {
         return Err(named(

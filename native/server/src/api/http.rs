@@ -1,5 +1,5 @@
-//! The HTTP port: health, metrics, status, the page, and WebSockets for members (`/peer`) and clients
-//! (`/ws`).
+//! The HTTP port: health, metrics, status, the page, and WebSockets for members (`/peer`) and
+//! clients (`/ws`).
 
 mod admission;
 mod arrival;
@@ -65,7 +65,8 @@ pub(crate) struct SidePorts {
     pub(crate) administration: Option<TcpListener>,
     pub(crate) commands: Option<TcpListener>,
     pub(crate) metrics: Option<TcpListener>,
-    /// Set if the main port listens on all addresses for `/commands`: the one address at which it serves everything.
+    /// Set if the main port listens on all addresses for `/commands`: the one address at which it
+    /// serves everything.
     pub(crate) main_address: Option<IpAddr>,
 }
 
@@ -99,7 +100,8 @@ pub(crate) async fn serve_behind(
         .route("/peer", get(member))
         .route("/ws", get(client_upgrade::accept))
         .merge(commands.clone())
-        // The page asks for this file to learn whether a server gives it. In a folder of files it has another text.
+        // The page asks for this file to learn whether a server gives it. In a folder of files it
+        // has another text.
         .route("/place.txt", get(async || "server\n"))
         .route(
             "/",
@@ -178,8 +180,8 @@ async fn metrics(
     }
 }
 
-/// Accepts the connection of a peer. The WebSocket handshake is done here, so that both ends of a connection
-/// use the same library.
+/// Accepts the connection of a peer. The WebSocket handshake is done here, so that both ends of a
+/// connection use the same library.
 async fn member(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,

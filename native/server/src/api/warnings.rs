@@ -57,7 +57,8 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
                 .map(of_kind(Warning::LATE_WRITE)),
         );
     });
-    // The leader speaks for all members, but a server with the leader's own number greets only the others.
+    // The leader speaks for all members, but a server with the leader's own number greets only the
+    // others.
     let leader = peers.lifecycle().with_view(|view| view.leader()).flatten();
     let mut applicants = membership::applicants(peers);
     applicants

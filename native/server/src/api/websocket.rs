@@ -1,17 +1,18 @@
 //! Clients on a WebSocket, at `/ws`.
 //!
 //! Requests and replies are JSON in *text* frames or postcard in *binary* frames
-//! ([`otterkeeper_node::wire::client`]); the client's first frame decides which. `http` decides which clients
-//! may open a WebSocket.
+//! ([`otterkeeper_node::wire::client`]); the client's first frame decides which. `http` decides
+//! which clients may open a WebSocket.
 //!
-//! The first request opens a session, or resumes one if it carries the `session` and `password` of an earlier
-//! reply. The session stays open while the connection answers WebSocket pings, as every library and browser
-//! does by itself, and for `timeout_ms` after that, so that a client can reconnect. Requests may be sent
-//! without waiting for replies. Each reply carries the `id` of its request.
+//! The first request opens a session, or resumes one if it carries the `session` and `password` of
+//! an earlier reply. The session stays open while the connection answers WebSocket pings, as every
+//! library and browser does by itself, and for `timeout_ms` after that, so that a client can
+//! reconnect. Requests may be sent without waiting for replies. Each reply carries the `id` of its
+//! request.
 // `docs/websocket.md` describes all operations, replies and errors, and has sample clients.
 //!
-//! An invalid text frame is answered with `{"id": .., "error": "BAD_REQUEST", "message": ".."}`, and the
-//! connection stays open. An invalid binary frame closes it.
+//! An invalid text frame is answered with `{"id": .., "error": "BAD_REQUEST", "message":
+//! ".."}`, and the connection stays open. An invalid binary frame closes it.
 
 mod decoded;
 mod ending;
@@ -55,12 +56,13 @@ use crate::security::access_table::Access;
 use crate::security::login::schemes::SETTLED;
 use crate::telemetry::incidents::{Incident, client_is_ahead, note};
 
-/// Request id of the pings that the server passes to the node for a client's pongs. Clients may use every
-/// other id.
+/// Request id of the pings that the server passes to the node for a client's pongs. Clients may use
+/// every other id.
 const PONG: u64 = u64::MAX;
 
-/// Limit on the size of a message, given that of a request. Base64 in JSON makes requests a third longer. The rest is room
-/// for requests that are slightly too long, which get an error reply instead of a closed connection.
+/// Limit on the size of a message, given that of a request. Base64 in JSON makes requests a third
+/// longer. The rest is room for requests that are slightly too long, which get an error reply
+/// instead of a closed connection.
 const fn message_limit(request_bytes: u32) -> usize {
     4 * request_bytes as usize
 }

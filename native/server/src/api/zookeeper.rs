@@ -1,12 +1,12 @@
-//! ZooKeeper's TCP protocol, which serves ZooKeeper's clients unchanged: framing, the handshake in both
-//! lengths, sessions, watch events and four-letter words. The core executes the operations; this module
-//! encodes them and keeps replies in order.
+//! ZooKeeper's TCP protocol, which serves ZooKeeper's clients unchanged: framing, the handshake in
+//! both lengths, sessions, watch events and four-letter words. The core executes the operations;
+//! this module encodes them and keeps replies in order.
 //!
-//! Supported: create, create2, createContainer, createTTL, delete, exists, getData, setData, getACL, setACL,
-//! getChildren, getChildren2, sync, multi, multiRead, checkWatches, removeWatches, setWatches, setWatches2,
-//! addWatch, getEphemerals, getAllChildrenNumber, auth, sasl, reconfig, whoAmI, ping,
-//! closeSession. Any other operation gets error -6 (unimplemented), and the connection is closed after that
-//! reply. A setting adds ClickHouse Keeper's extensions.
+//! Supported: create, create2, createContainer, createTTL, delete, exists, getData, setData,
+//! getACL, setACL, getChildren, getChildren2, sync, multi, multiRead, checkWatches, removeWatches,
+//! setWatches, setWatches2, addWatch, getEphemerals, getAllChildrenNumber, auth, sasl, reconfig,
+//! whoAmI, ping, closeSession. Any other operation gets error -6 (unimplemented), and the
+//! connection is closed after that reply. A setting adds ClickHouse Keeper's extensions.
 
 mod collect;
 mod conn;
@@ -70,8 +70,8 @@ struct Server {
     forgotten: Cell<(u64, u64)>,
 }
 
-/// What monitoring made for ZooKeeper asks a server, beside the port for ZooKeeper's clients. Empty until the server has a
-/// node.
+/// What monitoring made for ZooKeeper asks a server, beside the port for ZooKeeper's clients. Empty
+/// until the server has a node.
 #[derive(Clone, Default)]
 pub(crate) struct Monitor(Rc<OnceCell<Rc<Server>>>);
 
@@ -144,8 +144,9 @@ pub async fn serve(
 }
 
 impl Monitor {
-    /// Gives the server its node. `request_bytes` limits the length of a packet, `conf` holds the settings that the word
-    /// of that name lists, and `users` the names and passwords for DIGEST-MD5.
+    /// Gives the server its node. `request_bytes` limits the length of a packet, `conf` holds the
+    /// settings that the word of that name lists, and `users` the names and passwords for
+    /// DIGEST-MD5.
     pub(crate) fn begin(
         &self,
         node: NodeHandle,
@@ -174,7 +175,8 @@ impl Monitor {
     }
 }
 
-/// Accepts ZooKeeper's clients until the future is dropped. It spawns local tasks, so it must run inside a `LocalSet`.
+/// Accepts ZooKeeper's clients until the future is dropped. It spawns local tasks, so it must run
+/// inside a `LocalSet`.
 pub(crate) async fn serve_behind(endpoint: Rc<Endpoint>, listener: TcpListener, monitor: Monitor) {
     let Some(server) = monitor.0.get().cloned() else {
         return;
@@ -229,7 +231,8 @@ impl Server {
         four_letter_words::answer_whole(word, &self.words, || self.facts_for(word, address))
     }
 
-    /// Removes a closed connection from the node and from the statistics. Further calls have no effect.
+    /// Removes a closed connection from the node and from the statistics. Further calls have no
+    /// effect.
     fn forget(&self, id: ConnId) {
         self.node.gone(id);
         if let Some((_, out)) = self.connections.borrow_mut().remove(&id) {
@@ -279,8 +282,8 @@ struct Latency {
 }
 
 impl Latency {
-    /// Removes the marks whose packets are all answered, and adds their times to the server's and the
-    /// connection's statistics.
+    /// Removes the marks whose packets are all answered, and adds their times to the server's and
+    /// the connection's statistics.
     fn measure(&self, own: &Self, marks: &mut VecDeque<(u64, Instant)>, answered: u64) {
         let now = Instant::now();
         while let Some((_, read_at)) = marks.pop_front_if(|(count, _)| *count <= answered) {

@@ -72,7 +72,8 @@ impl Answer {
     }
 }
 
-/// Names the servers that run but give no status, with their reasons. `None` if there is no such server.
+/// Names the servers that run but give no status, with their reasons. `None` if there is no such
+/// server.
 pub fn refusals(answers: &Answers) -> Option<String> {
     let mut servers = BTreeMap::<&str, Vec<&str>>::new();
     for (server, answer) in answers {
@@ -206,7 +207,8 @@ pub fn reported(member: &ClusterMember, base: &Status) -> Option<Status> {
     Some(status)
 }
 
-/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down, and a string for a refusal.
+/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down, and a
+/// string for a refusal.
 #[cfg(test)]
 pub(crate) fn answers_of(members: &[Value]) -> Answers {
     let answer = |(port, status): (u16, &Value)| {

@@ -1,4 +1,5 @@
-//! The last changes of the role, the term or the leader of this member, each with the reason that the core gives.
+//! The last changes of the role, the term or the leader of this member, each with the reason that
+//! the core gives.
 
 use std::collections::VecDeque;
 use std::time::SystemTime;
@@ -55,8 +56,8 @@ impl RoleChanges {
         self.kept.iter()
     }
 
-    /// Takes what the core notes of a role. A pre-candidate that finds no quorum asks again and again, which changes
-    /// nothing.
+    /// Takes what the core notes of a role. A pre-candidate that finds no quorum asks again and
+    /// again, which changes nothing.
     pub(super) fn note(&mut self, role: Role, term: Term, why: RoleReason) {
         let present = (role, term, None);
         let last = self.kept.back();

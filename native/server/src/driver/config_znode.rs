@@ -1,4 +1,5 @@
-//! `/zookeeper/config` in replies: each client gets the text for its kind, with the length that this text has.
+//! `/zookeeper/config` in replies: each client gets the text for its kind, with the length that
+//! this text has.
 
 use core::cell::RefCell;
 
@@ -59,8 +60,8 @@ fn rewrite_data(data: &mut Option<Bytes>, stat: &mut Stat, reader: Reader) {
     }
 }
 
-/// Whether this is the Stat of `/zookeeper/config` with the members in it: the znodes of the system have no zxid
-/// of a create, and only the cluster itself writes version -1.
+/// Whether this is the Stat of `/zookeeper/config` with the members in it: the znodes of the system
+/// have no zxid of a create, and only the cluster itself writes version -1.
 fn is_config(stat: &Stat) -> bool {
     stat.czxid == Index(0) && stat.version == -1
 }

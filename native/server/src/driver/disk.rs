@@ -1,7 +1,8 @@
-//! Two threads that write the log and the snapshots, so that votes and entries never wait for a snapshot.
-//! Each thread takes everything that is queued, makes it durable with one sync, and reports the highest
-//! number. An error is reported once and ends the thread, because a failed sync must not be repeated.
-//! The exception is a snapshot that repairs a damaged file: it is discarded, and begun anew later.
+//! Two threads that write the log and the snapshots, so that votes and entries never wait for a
+//! snapshot. Each thread takes everything that is queued, makes it durable with one sync, and
+//! reports the highest number. An error is reported once and ends the thread, because a failed sync
+//! must not be repeated. The exception is a snapshot that repairs a damaged file: it is discarded,
+//! and begun anew later.
 
 use core::panic::AssertUnwindSafe;
 use core::time::Duration;

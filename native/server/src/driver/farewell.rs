@@ -9,7 +9,8 @@ use tokio::time::sleep;
 
 use super::handle::{Client, NodeHandle};
 
-/// How many clients are sent away at a time, so that the other servers do not get all of them at once.
+/// How many clients are sent away at a time, so that the other servers do not get all of them at
+/// once.
 const PORTION: usize = 256;
 /// How long the others have for such a portion.
 const INTERVAL: Duration = Duration::from_millis(10);
@@ -38,8 +39,8 @@ impl NodeHandle {
         self.shared.is_leaving.get()
     }
 
-    /// Takes no further request, and closes each connection when its earlier ones are answered. Returns how many there
-    /// were.
+    /// Takes no further request, and closes each connection when its earlier ones are answered.
+    /// Returns how many there were.
     pub(crate) async fn send_clients_away(&self) -> usize {
         let (clients, until) = (self.connections(), Instant::now() + LIMIT);
         self.shared.is_leaving.set(true);

@@ -57,8 +57,8 @@ impl NodeHandle {
         }
     }
 
-    /// Whether a write of this length may be passed on now, so that the node will not refuse it as too much. If not, the
-    /// sink's `resume` is called when it is the connection's turn.
+    /// Whether a write of this length may be passed on now, so that the node will not refuse it as
+    /// too much. If not, the sink's `resume` is called when it is the connection's turn.
     pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
         let bytes = (length + BESIDE_REQUEST) as u64;
         let (mut clients, mut queues) = (
@@ -98,8 +98,9 @@ impl NodeHandle {
         }
     }
 
-    /// Whether output that has had to wait may be written now. Otherwise the sink's `resume` is called once the session's
-    /// lease is renewed. A client that has made room in its socket meanwhile counts as alive.
+    /// Whether output that has had to wait may be written now. Otherwise the sink's `resume` is
+    /// called once the session's lease is renewed. A client that has made room in its socket
+    /// meanwhile counts as alive.
     pub(crate) fn may_send_backlog(
         &self,
         conn: ConnId,

@@ -1,5 +1,5 @@
-//! The handle of the node. Connections and links pass inputs to the next step through it, and have reads answered
-//! beside the step. It lives on the thread of the driver, so nothing is locked.
+//! The handle of the node. Connections and links pass inputs to the next step through it, and have
+//! reads answered beside the step. It lives on the thread of the driver, so nothing is locked.
 
 use core::cell::{Cell, OnceCell, RefCell, RefMut};
 use core::time::Duration;
@@ -44,7 +44,8 @@ use crate::telemetry::troubles::TroubleLog;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TooMany;
 
-/// Sessions that are alive without a request in a step are reported to the node after this time at the latest.
+/// Sessions that are alive without a request in a step are reported to the node after this time at
+/// the latest.
 pub(super) const TOUCH_EVERY: Span = Span::from_ms(200);
 
 /// Reads that are answered beside a step for each one that is timed.
@@ -76,7 +77,8 @@ pub(crate) enum Reading {
     Long(Box<dyn FnOnce() -> Reply + Send>),
 }
 
-/// A handle to the node of this process. It is cheap to clone and stays on the thread of the driver.
+/// A handle to the node of this process. It is cheap to clone and stays on the thread of the
+/// driver.
 #[derive(Clone)]
 pub struct NodeHandle {
     pub(super) shared: Rc<Shared>,
@@ -129,8 +131,8 @@ pub(super) struct Queues {
     pub(super) stepped: u64,
     /// Connections with a read that was answered beside a step, for the next `Touched`.
     pub(super) touched: Vec<ConnId>,
-    /// When the first request in `clients` came. The others come at the same moment: a step takes what all connections
-    /// have read.
+    /// When the first request in `clients` came. The others come at the same moment: a step takes
+    /// what all connections have read.
     since: Option<Instant>,
     /// Estimated bytes of the writes in `clients` that have asked for room.
     pub(super) write_bytes: u64,
@@ -153,8 +155,9 @@ pub(super) struct Client {
     /// The account that its held events are charged to.
     pub(super) account: Option<AccountId>,
     pub(super) turn: Turn,
-    /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
-    /// not know of all earlier requests, so nothing may be read beside a step.
+    /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been
+    /// stepped, the node does not know of all earlier requests, so nothing may be read beside a
+    /// step.
     last_input: u64,
     /// The connection is in `Queues::touched`.
     pub(super) touched: bool,
@@ -206,7 +209,8 @@ impl Client {
         !self.behind.is_empty() || self.sink.is_congested()
     }
 
-    /// Whether all requests that were passed on have their replies, if so many inputs have been stepped.
+    /// Whether all requests that were passed on have their replies, if so many inputs have been
+    /// stepped.
     pub(super) fn waits_for_nothing(&self, stepped: u64) -> bool {
         self.waiting.is_empty() && self.is_in_step(stepped)
     }
@@ -325,7 +329,8 @@ impl NodeHandle {
         &self.shared.flight
     }
 
-    /// Opens a client connection. An `address` of the form `IP:PORT` identifies the client by its IP address.
+    /// Opens a client connection. An `address` of the form `IP:PORT` identifies the client by its
+    /// IP address.
     ///
     /// # Errors
     /// If there are too many connections.
@@ -366,7 +371,8 @@ impl NodeHandle {
         )
     }
 
-    /// By how many microseconds the system's date is ahead of this member's clock, if it is far off.
+    /// By how many microseconds the system's date is ahead of this member's clock, if it is far
+    /// off.
     pub(crate) fn clock_step(&self) -> Option<i64> {
         self.shared.clock.get().step()
     }
@@ -425,9 +431,9 @@ impl NodeHandle {
         self.queue(conn, NodeInput::ClientIdentified { conn, identity });
     }
 
-    /// Passes a request on. Its reply comes to the sink with the same tag: before this call returns if the node can
-    /// answer at once, else after a later step. Requests of a connection that is gone are dropped, and all while the server
-    /// stops.
+    /// Passes a request on. Its reply comes to the sink with the same tag: before this call returns
+    /// if the node can answer at once, else after a later step. Requests of a connection that is
+    /// gone are dropped, and all while the server stops.
     pub fn request(&self, conn: ConnId, tag: u64, request: Request) {
         self.submit(conn, tag, request.into(), 0);
     }
@@ -493,8 +499,9 @@ impl NodeHandle {
         true
     }
 
-    /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or `answer` declines, the read
-    /// must go through `request`. Reads that arrived together share one `now`.
+    /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or
+    /// `answer` declines, the read must go through `request`. Reads that arrived together share one
+    /// `now`.
     pub(crate) fn read_data(
         &self,
         now: Time,
@@ -589,8 +596,9 @@ impl NodeHandle {
         }))
     }
 
-    /// Queues a reply that the connection has made itself, after those to its earlier requests. The sink gets it
-    /// back when it is due. With a reason in `close`, the connection is closed after this reply.
+    /// Queues a reply that the connection has made itself, after those to its earlier requests. The
+    /// sink gets it back when it is due. With a reason in `close`, the connection is closed after
+    /// this reply.
     pub fn ready_reply(&self, conn: ConnId, tag: u64, reply: Bytes, close: Option<CloseReason>) {
         let input = NodeInput::ReadyReply {
             conn,
@@ -642,7 +650,8 @@ impl NodeHandle {
         self.operate(|tag| NodeInput::admin(tag, request)).await
     }
 
-    /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the outcome.
+    /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the
+    /// outcome.
     pub(crate) async fn raise_level(&self, level: u32) -> Result<(), String> {
         let request = |tag| NodeInput::RaiseLevel { tag, level };
         self.operate(request).await
@@ -716,16 +725,16 @@ impl NodeHandle {
         self.shared.counters.get()
     }
 
-    /// How many reads there were if their durations count so many. A timed read counts for those beside it too, and the
-    /// last of these may be yet to come.
+    /// How many reads there were if their durations count so many. A timed read counts for those
+    /// beside it too, and the last of these may be yet to come.
     pub(crate) fn reads_among(&self, durations: u64) -> u64 {
         let reads = self.counters().reads;
         let counted = reads.div_ceil(READS_PER_LOOK) * READS_PER_LOOK;
         (durations + reads).saturating_sub(counted)
     }
 
-    /// Bytes of the last, the smallest and the largest entry since the start of the process. On a leader these are its
-    /// proposals.
+    /// Bytes of the last, the smallest and the largest entry since the start of the process. On a
+    /// leader these are its proposals.
     pub(crate) fn proposal_bytes(&self) -> Option<(u64, u64, u64)> {
         self.shared.entry_bytes.get()
     }

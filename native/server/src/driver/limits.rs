@@ -1,4 +1,5 @@
-//! Limits of the connections that clients can have, so that one client takes nothing from the others.
+//! Limits of the connections that clients can have, so that one client takes nothing from the
+//! others.
 
 use core::cell::RefCell;
 use core::net::{IpAddr, SocketAddr};

@@ -1,5 +1,5 @@
-//! What the driver needs of the process around it: connections to clients, a disk, a network, and a probe that
-//! identifies servers.
+//! What the driver needs of the process around it: connections to clients, a disk, a network, and a
+//! probe that identifies servers.
 
 use core::future::Future;
 use core::pin::Pin;
@@ -17,8 +17,9 @@ pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;
 /// Appends the reply to the request with this tag to a buffer, if it is a list of children.
 pub(crate) type ListingEncoder = fn(&mut Vec<u8>, u64, &Listing<'_>);
 
-/// The way from the node to one client connection. Its methods encode into the connection's out-buffer and wake
-/// the connection's task; they never block and never call the [`NodeHandle`](super::NodeHandle).
+/// The way from the node to one client connection. Its methods encode into the connection's
+/// out-buffer and wake the connection's task; they never block and never call the
+/// [`NodeHandle`](super::NodeHandle).
 pub trait ClientSink {
     /// Which text of `/zookeeper/config` the reply to the request with this tag holds.
     fn reader(&self, _tag: u64) -> Reader {
@@ -31,14 +32,15 @@ pub trait ClientSink {
     fn refuse(&mut self, tag: u64, reply: Reply, _cause: RefusalCause) {
         self.reply(tag, reply);
     }
-    /// Sends a reply that the connection gave to [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply): it is
-    /// its turn.
+    /// Sends a reply that the connection gave to
+    /// [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply): it is its turn.
     fn ready_reply(&mut self, _tag: u64, _reply: Bytes) {}
     /// Whether replies are sent as JSON.
     fn is_json(&self) -> bool {
         false
     }
-    /// How another thread can encode a long reply to the request with this tag. Without an encoder, it comes to `reply`.
+    /// How another thread can encode a long reply to the request with this tag. Without an encoder,
+    /// it comes to `reply`.
     fn encoder(&self, _tag: u64) -> Option<Encoder> {
         None
     }
@@ -59,8 +61,8 @@ pub trait ClientSink {
     fn is_congested(&self) -> bool {
         false
     }
-    /// Closes the connection after everything that was sent before. This is the last call: the driver has
-    /// forgotten the connection.
+    /// Closes the connection after everything that was sent before. This is the last call: the
+    /// driver has forgotten the connection.
     fn hangup(&mut self, cause: CloseCause);
     /// Closes the connection as `hangup` does, because this server stops or has too many clients.
     fn send_away(&mut self) {
@@ -68,7 +70,8 @@ pub trait ClientSink {
     }
     /// Tells a connection that holds back a write or a backlog to try again.
     fn resume(&mut self) {}
-    /// Marks the end of the replies and events of one step, so that a sink that gathers them can write.
+    /// Marks the end of the replies and events of one step, so that a sink that gathers them can
+    /// write.
     fn flush(&mut self) {}
     /// Gives up the waker of a sleeping task. The driver wakes it later, and the sink does not.
     fn take_waker(&mut self) -> Option<Waker> {
@@ -78,7 +81,8 @@ pub trait ClientSink {
     fn postpone(&mut self) {}
 }
 
-/// Where the node's writes and snapshot parts go. [`DiskStatus`](super::DiskStatus) reports them as durable.
+/// Where the node's writes and snapshot parts go. [`DiskStatus`](super::DiskStatus) reports them as
+/// durable.
 pub trait Storage {
     /// Takes a write. Writes come in ascending order of their numbers.
     fn write(&mut self, id: WriteId, records: Records);
@@ -90,8 +94,8 @@ pub trait Storage {
 
 /// Where the node's messages to other members go.
 pub trait Transport {
-    /// Queues a message. Returns false if the message was dropped, because the peer's queue is full or there is
-    /// no link.
+    /// Queues a message. Returns false if the message was dropped, because the peer's queue is full
+    /// or there is no link.
     fn enqueue(&mut self, to: NodeId, message: &PeerMessage) -> bool;
     /// Marks the end of the messages of one step: the links can write.
     fn transmit(&mut self);
@@ -101,8 +105,8 @@ pub trait Transport {
 
 /// Identifies servers that are to become members.
 pub trait PeerProbe {
-    /// Asks the server at `address` for its replica id. Resolves within seconds, to `None` if the server does not
-    /// answer or cannot become member `id`.
+    /// Asks the server at `address` for its replica id. Resolves within seconds, to `None` if the
+    /// server does not answer or cannot become member `id`.
     fn meet(&self, id: NodeId, address: String)
     -> Pin<Box<dyn Future<Output = Option<ReplicaId>>>>;
 }

@@ -1,5 +1,5 @@
-//! Backups that a server makes on a schedule. The node's thread only takes a copy-on-write view of the state; another
-//! thread encodes, writes, verifies and deletes.
+//! Backups that a server makes on a schedule. The node's thread only takes a copy-on-write view of
+//! the state; another thread encodes, writes, verifies and deletes.
 
 mod archive;
 pub mod file;
@@ -105,7 +105,8 @@ pub(crate) fn progress() -> Option<Progress> {
     lock().clone()
 }
 
-/// A sentence if the latest scheduled backup failed, or the last good one is older than two intervals.
+/// A sentence if the latest scheduled backup failed, or the last good one is older than two
+/// intervals.
 pub(crate) fn warning() -> Option<String> {
     progress()?.warning(SystemTime::now())
 }

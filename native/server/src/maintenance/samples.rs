@@ -1,5 +1,5 @@
-//! How many requests this server answers, how fast, and what it holds: a sample every ten seconds, kept for an hour in
-//! memory.
+//! How many requests this server answers, how fast, and what it holds: a sample every ten seconds,
+//! kept for an hour in memory.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -118,7 +118,8 @@ impl MetricHistory {
         self.push(sample, now_ms);
     }
 
-    /// Leaves gaps for the samples that were not taken, because the process stood still for so long.
+    /// Leaves gaps for the samples that were not taken, because the process stood still for so
+    /// long.
     fn skip(&mut self, passed: Duration) {
         let due = (passed.as_secs_f64() / EVERY.as_secs_f64()).round() as usize;
         let missed = due.saturating_sub(1).min(KEPT);

@@ -59,7 +59,8 @@ fn both_families(port: u16) -> io::Result<TcpListener> {
     socket.listen(BACKLOG.into())
 }
 
-/// Opens a port that need not be set. With `may_fail`, the server warns and does without one that cannot be opened.
+/// Opens a port that need not be set. With `may_fail`, the server warns and does without one that
+/// cannot be opened.
 pub(super) async fn bind_optional(
     flag: &str,
     address: Option<&str>,

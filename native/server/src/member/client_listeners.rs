@@ -85,7 +85,8 @@ impl ClientPorts {
         pending().await
     }
 
-    /// Serves clients. It keeps trying to open a port that is still closed, because ZooKeeper may have it.
+    /// Serves clients. It keeps trying to open a port that is still closed, because ZooKeeper may
+    /// have it.
     pub(super) async fn serve(self, monitor: Monitor) {
         join_all(self.0.into_iter().map(|port| port.serve(monitor.clone()))).await;
     }

@@ -1,4 +1,5 @@
-//! Reports the facts about this machine to the node once a second, and logs what the node concludes.
+//! Reports the facts about this machine to the node once a second, and logs what the node
+//! concludes.
 // See docs/design-rules.md#facts.
 
 use core::cell::Cell;

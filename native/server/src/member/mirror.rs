@@ -33,7 +33,8 @@ pub struct Source {
 }
 
 impl Source {
-    /// Prepares to follow the ensemble. A new member first copies its data, unless this is only a check of the settings.
+    /// Prepares to follow the ensemble. A new member first copies its data, unless this is only a
+    /// check of the settings.
     pub fn prepare(self, server: &Setup, is_check: bool) -> anyhow::Result<Follower> {
         let tls = QuorumTls::read(&self.zoo_cfg)?;
         let tls = tls

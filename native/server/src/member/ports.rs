@@ -28,7 +28,8 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// Opens the ports that the settings name. A mirror opens those for ZooKeeper's clients later, because ZooKeeper may have them.
+    /// Opens the ports that the settings name. A mirror opens those for ZooKeeper's clients later,
+    /// because ZooKeeper may have them.
     pub(super) async fn open(
         server: &Setup,
         is_mirror: bool,
@@ -81,7 +82,8 @@ impl Ports {
         })
     }
 
-    /// What the configuration says of this member's address for ZooKeeper's clients; empty without a port for them.
+    /// What the configuration says of this member's address for ZooKeeper's clients; empty without
+    /// a port for them.
     pub(super) fn client_address(&self, server: &Setup) -> io::Result<String> {
         if let Some(address) = &server.zk_advertise {
             return Ok(configuration::named(address));
@@ -97,7 +99,8 @@ impl Ports {
     }
 }
 
-/// The address of `--listen` and all of `--commands-listen`, if the second includes the first, so that they need one socket.
+/// The address of `--listen` and all of `--commands-listen`, if the second includes the first, so
+/// that they need one socket.
 fn shared_port(server: &Setup) -> Option<(IpAddr, &str)> {
     let commands = server.commands_listen.as_deref()?;
     let (one, all): (SocketAddr, SocketAddr) =
@@ -124,7 +127,8 @@ pub(super) fn listed_settings(server: &Setup, listener: Option<&TcpListener>) ->
     }
 }
 
-/// Reads renewed certificates now and then. After SIGHUP it does so at once, and opens the audit log again.
+/// Reads renewed certificates now and then. After SIGHUP it does so at once, and opens the audit
+/// log again.
 fn keep_files_fresh(endpoint: Rc<Endpoint>) -> io::Result<()> {
     let mut hangup = signal(SignalKind::hangup())?;
     spawn_local(async move {

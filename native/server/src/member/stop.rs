@@ -12,7 +12,8 @@ use crate::driver::NodeHandle;
 
 /// How long another member may take to become the leader.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(3);
-/// How long the disk may take for the entries that are applied, and the time between two looks at it.
+/// How long the disk may take for the entries that are applied, and the time between two looks at
+/// it.
 const DISK_LIMIT: Duration = Duration::from_secs(1);
 const DISK_POLL: Duration = Duration::from_millis(2);
 
@@ -23,7 +24,8 @@ pub(super) struct StopSignals {
 }
 
 impl StopSignals {
-    /// Signals that are for people to send, and have no meaning here, do not end the server from this call on.
+    /// Signals that are for people to send, and have no meaning here, do not end the server from
+    /// this call on.
     pub(super) fn listen() -> io::Result<Self> {
         for kind in [SignalKind::user_defined1(), SignalKind::user_defined2()] {
             // A signal that was listened for once never ends the process.
@@ -44,7 +46,8 @@ impl StopSignals {
     }
 }
 
-/// Hands over the leadership, sends the clients to the other members, and lets the disk reach what these clients saw.
+/// Hands over the leadership, sends the clients to the other members, and lets the disk reach what
+/// these clients saw.
 pub(super) async fn leave(node: &NodeHandle) {
     let has_led = hand_over(node).await;
     let clients = node.send_clients_away().await;

@@ -63,7 +63,8 @@ fn runs(peers: &Peers, member: &Member) -> bool {
     is_connected || member.id == peers.own_id()
 }
 
-/// The empty server that can take the place of a member: at the address that it advertises, or else at the member's.
+/// The empty server that can take the place of a member: at the address that it advertises, or else
+/// at the member's.
 ///
 /// # Errors
 /// If the member still runs, or no such server answers.

@@ -1,5 +1,6 @@
-//! Tells operators which command brings the members in line with the settings. ZooKeeper takes its members from
-//! `zoo.cfg` at every start, but here only the log decides, so an edited list changes nothing by itself.
+//! Tells operators which command brings the members in line with the settings. ZooKeeper takes its
+//! members from `zoo.cfg` at every start, but here only the log decides, so an edited list changes
+//! nothing by itself.
 
 use core::time::Duration;
 

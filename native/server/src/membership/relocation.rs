@@ -152,7 +152,8 @@ mod tests {
     use super::*;
     use crate::peer::tests::{listeners, member};
 
-    /// The configuration takes over an address only if the member answers there, and keeps one at which it does.
+    /// The configuration takes over an address only if the member answers there, and keeps one at
+    /// which it does.
     #[test]
     fn a_moved_member_is_found_where_it_answers() {
         let scratch = tempfile::tempdir().unwrap();

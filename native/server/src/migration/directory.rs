@@ -40,8 +40,8 @@ pub struct Found {
     pub(super) doubt: Option<String>,
 }
 
-/// The servers whose files are in these directories. A directory with logs alone is the `dataLogDir` of the server before
-/// it, whose `dataDir` may still hold older logs.
+/// The servers whose files are in these directories. A directory with logs alone is the
+/// `dataLogDir` of the server before it, whose `dataDir` may still hold older logs.
 pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
     let mut servers: Vec<Server> = Vec::new();
     for directory in directories {
@@ -177,15 +177,16 @@ impl Server {
         let last_logs: BTreeMap<_, _> = by_directory.collect();
         let mut logged = None;
         for (first, path) in last_logs.into_values() {
-            // A log is named after its first transaction, which may not be written yet. The one before it exists, unless
-            // this one begins an epoch.
+            // A log is named after its first transaction, which may not be written yet. The one
+            // before it exists, unless this one begins an epoch.
             let mut last = if 1 < *first as u32 { first - 1 } else { 0 };
             each(path, bar, |transaction| last = last.max(transaction.zxid))?;
             logged = logged.max(Some(last));
         }
         let snapshot = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
         doubts.extend(self.doubt.clone());
-        // An election without later writes leaves a snapshot that is named after its epoch, and no log has that zxid.
+        // An election without later writes leaves a snapshot that is named after its epoch, and no
+        // log has that zxid.
         if !logged.is_some_and(|logged| logged >= snapshot || snapshot as u32 == 0) {
             doubts.push(format!(
                 "{} has no transaction log that reaches its newest snapshot (check the dataLogDir)",
@@ -270,7 +271,8 @@ impl Server {
         let first = self.logs.partition_point(|(zxid, _)| *zxid <= begin + 1);
         let (mut count, mut gap) = (0, None);
         for (at, (_, path)) in self.logs.iter().enumerate().skip(first.saturating_sub(1)) {
-            // Where the logs of two directories overlap, the later one has what the server went on with.
+            // Where the logs of two directories overlap, the later one has what the server went on
+            // with.
             let end = self.logs.get(at + 1).map_or(u64::MAX, |(zxid, _)| *zxid);
             each(path, bar, |transaction| {
                 if (begin + 1..end).contains(&transaction.zxid) {

@@ -28,7 +28,8 @@ pub(crate) struct Declared {
 enum Kind {
     Plain,
     Secure,
-    /// It was open once, and is not configured any more. A server that `reconfig` has removed still serves clients.
+    /// It was open once, and is not configured any more. A server that `reconfig` has removed still
+    /// serves clients.
     Former,
 }
 
@@ -251,7 +252,8 @@ impl Fence {
         Ok(addresses)
     }
 
-    /// Whether the server or the operator has listed its ports. Its own `zoo.cfg` may have one that no other file names.
+    /// Whether the server or the operator has listed its ports. Its own `zoo.cfg` may have one that
+    /// no other file names.
     fn knows_ports_of(&self, id: u64) -> bool {
         self.seen.reported.contains_key(&id)
             || self.declared.dead.contains(&id)

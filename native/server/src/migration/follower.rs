@@ -324,7 +324,8 @@ fn follow(
     Err(format!("cannot follow any server ({})", reasons.join("; ")))
 }
 
-/// The servers that may lead: the last leader, the voters of the file, and those that `reconfig` has added since.
+/// The servers that may lead: the last leader, the voters of the file, and those that `reconfig`
+/// has added since.
 fn candidates(mirror: &Mirror, servers: &BTreeMap<u64, ZooServer>) -> Vec<String> {
     let live = ClientPorts::parse(&mirror.configuration).unwrap_or_default();
     let voters = servers.values().filter(|server| !server.is_observer);

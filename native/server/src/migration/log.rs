@@ -36,8 +36,8 @@ impl Log {
         Ok(Self { input })
     }
 
-    /// The next transaction; `None` at the end. As in ZooKeeper, an entry that is not whole is the end: the server was
-    /// writing it when it stopped, and has not acknowledged it.
+    /// The next transaction; `None` at the end. As in ZooKeeper, an entry that is not whole is the
+    /// end: the server was writing it when it stopped, and has not acknowledged it.
     ///
     /// # Errors
     /// If an entry is damaged. The error names the place.

@@ -1,5 +1,6 @@
-//! Follows the leader of a running ZooKeeper, as its observers do: it sends its snapshot, then each transaction once it is
-//! committed. An observer has no vote, and a leader takes one that its configuration does not name.
+//! Follows the leader of a running ZooKeeper, as its observers do: it sends its snapshot, then each
+//! transaction once it is committed. An observer has no vote, and a leader takes one that its
+//! configuration does not name.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -83,13 +84,14 @@ impl Mirror {
         self.leads_to.is_some_and(|zxid| zxid <= self.tree.zxid())
     }
 
-    /// Whether the copy has everything from before this connection. A busy leader is always a little further.
+    /// Whether the copy has everything from before this connection. A busy leader is always a
+    /// little further.
     pub(crate) fn has_caught_up(&self) -> bool {
         self.first_sign.is_some_and(|zxid| zxid <= self.tree.zxid())
     }
 
-    /// Follows the server at this address, if it leads, until the connection ends or `goes_on` says otherwise. It is asked
-    /// whenever the leader has said how far it is.
+    /// Follows the server at this address, if it leads, until the connection ends or `goes_on` says
+    /// otherwise. It is asked whenever the leader has said how far it is.
     ///
     /// # Errors
     /// If the server does not lead, when the connection ends, and whatever `goes_on` returns.
@@ -150,12 +152,14 @@ impl Mirror {
                 self.tree.apply(transaction);
             }
             kind::NEW_LEADER => {
-                // Only a snapshot has the znode with the configuration, but this packet always comes.
+                // Only a snapshot has the znode with the configuration, but this packet always
+                // comes.
                 self.configure(&data);
                 leader.send(kind::ACK, zxid, None)?;
             }
             kind::UP_TO_DATE => {
-                // Until its first write, a new leader reports the start of its epoch, which is no transaction's zxid.
+                // Until its first write, a new leader reports the start of its epoch, which is no
+                // transaction's zxid.
                 self.tree.set_zxid(self.tree.zxid().max(epoch));
                 leader.send(kind::ACK, epoch, None)?;
             }

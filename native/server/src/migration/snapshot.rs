@@ -98,7 +98,8 @@ pub(super) fn read_state(input: &mut Input<impl Read>) -> io::Result<Tree> {
     }
 }
 
-/// Writes all znodes of a state but ephemeral ones, because ZooKeeper would wait for their sessions.
+/// Writes all znodes of a state but ephemeral ones, because ZooKeeper would wait for their
+/// sessions.
 pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
     let mut out = Output {
         to,

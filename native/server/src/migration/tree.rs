@@ -1,5 +1,6 @@
-//! The znodes of a ZooKeeper server. Its transactions change them by ZooKeeper's own rules, because its snapshots are
-//! written while changes go on: the log after a snapshot repeats some that the snapshot has already.
+//! The znodes of a ZooKeeper server. Its transactions change them by ZooKeeper's own rules, because
+//! its snapshots are written while changes go on: the log after a snapshot repeats some that the
+//! snapshot has already.
 
 use core::ops::Bound::{Excluded, Included, Unbounded};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,14 +31,16 @@ pub struct Tree {
     lists: BTreeSet<Arc<[Acl]>>,
     /// The timeout of each session, in milliseconds.
     sessions: BTreeMap<u64, u32>,
-    /// The znodes of each session, and of each time to live: the owner alone does not always tell which it is.
+    /// The znodes of each session, and of each time to live: the owner alone does not always tell
+    /// which it is.
     owned: BTreeMap<u64, BTreeSet<Box<str>>>,
     /// The last change.
     zxid: u64,
     /// The last change that is known to come from a client. A snapshot shows no deletions.
     pub(super) last_write: u64,
     time_ms: u64,
-    /// The paths of the znodes that have changed since `take_changed`; `None` before the first call.
+    /// The paths of the znodes that have changed since `take_changed`; `None` before the first
+    /// call.
     changed: Option<BTreeSet<Box<str>>>,
 }
 
@@ -52,7 +55,8 @@ pub(super) struct Znode {
 pub(super) enum List {
     Open,
     Of(Arc<[Acl]>),
-    /// The snapshot does not have the list, because it is newer than the beginning of the snapshot. The log has it.
+    /// The snapshot does not have the list, because it is newer than the beginning of the snapshot.
+    /// The log has it.
     Later,
 }
 
@@ -292,7 +296,8 @@ impl Tree {
         }
     }
 
-    /// The state of a new cluster with these znodes, the last entry that it includes, and the time of that.
+    /// The state of a new cluster with these znodes, the last entry that it includes, and the time
+    /// of that.
     ///
     /// # Errors
     /// If an access control list is missing.

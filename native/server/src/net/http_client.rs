@@ -67,7 +67,8 @@ pub async fn send(
     sender.send_request(request).await
 }
 
-/// Connects to the server at `address` (HOST:PORT), sends a request, and reads the whole reply, all within `limit`.
+/// Connects to the server at `address` (HOST:PORT), sends a request, and reads the whole reply, all
+/// within `limit`.
 pub async fn fetch<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     connect: impl Future<Output = io::Result<S>>,
     address: &str,

@@ -1,5 +1,6 @@
-//! Jute, ZooKeeper's record encoding: big-endian numbers and length-prefixed bytes without tags. Any bytes
-//! decode to a value or to an error, and decoding allocates no more memory than the input justifies.
+//! Jute, ZooKeeper's record encoding: big-endian numbers and length-prefixed bytes without tags.
+//! Any bytes decode to a value or to an error, and decoding allocates no more memory than the input
+//! justifies.
 
 use bytes::{BufMut, Bytes};
 use otterkeeper_node::request::{Acl, Stat};
@@ -133,8 +134,9 @@ impl Decode for Reader<'_> {
         Ok(self.frame.slice(from..from + len))
     }
 
-    /// Java writes characters outside the basic plane as surrogates, which are invalid UTF-8. They become U+FFFD, which
-    /// paths must not contain, so that the client gets an error instead of a closed connection.
+    /// Java writes characters outside the basic plane as surrogates, which are invalid UTF-8. They
+    /// become U+FFFD, which paths must not contain, so that the client gets an error instead of a
+    /// closed connection.
     fn raw_text(&mut self, len: usize) -> Result<String, Malformed> {
         Ok(String::from_utf8_lossy(self.take(len)?).into_owned())
     }

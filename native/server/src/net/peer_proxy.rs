@@ -1,7 +1,8 @@
-//! How a node of `otterkeeper dev` connects to other members through the supervisor, which can then cut the links.
+//! How a node of `otterkeeper dev` connects to other members through the supervisor, which can then
+//! cut the links.
 //!
-//! The node sends the target's HOST:PORT, preceded by its length in one byte. The proxy replies with one byte once it
-//! has connected, or closes the connection if it cannot.
+//! The node sends the target's HOST:PORT, preceded by its length in one byte. The proxy replies
+//! with one byte once it has connected, or closes the connection if it cannot.
 
 use core::net::SocketAddr;
 use std::io;

@@ -16,8 +16,8 @@ pub(crate) const ABRUPT_LIMIT: Duration = Duration::from_millis(100);
 /// The output that the kernel may hold for a client beside what is on the wire.
 const UNSENT_BYTES: usize = 128 << 10;
 
-/// Whether a connection that is closed for this reason drops its backlog. Its session may expire soon, and the client
-/// believes that it is connected for as long as it receives anything.
+/// Whether a connection that is closed for this reason drops its backlog. Its session may expire
+/// soon, and the client believes that it is connected for as long as it receives anything.
 pub(crate) const fn closes_at_once(reason: CloseReason) -> bool {
     use CloseReason::{Behind, Expired, Leaderless, Moved, SnapshotInstalled};
     matches!(
@@ -26,20 +26,22 @@ pub(crate) const fn closes_at_once(reason: CloseReason) -> bool {
     )
 }
 
-/// A socket that stays open for as long as this value is used. Errors of its options are ignored, because they mean that
-/// the connection has ended.
+/// A socket that stays open for as long as this value is used. Errors of its options are ignored,
+/// because they mean that the connection has ended.
 #[derive(Clone, Copy)]
 pub(crate) struct Socket(pub(crate) RawFd);
 
 impl Socket {
-    /// Keeps a backlog in this process instead of the kernel, which would go on sending it after the session's lease. It
-    /// also shows soon that a slow client is reading. The kernel takes `at_least` bytes if that is more than usual.
+    /// Keeps a backlog in this process instead of the kernel, which would go on sending it after
+    /// the session's lease. It also shows soon that a slow client is reading. The kernel takes
+    /// `at_least` bytes if that is more than usual.
     pub(crate) fn buffer_little(self, at_least: usize) {
         let bytes = at_least.max(UNSENT_BYTES);
         self.limit_unsent(bytes.try_into().unwrap_or(i32::MAX));
     }
 
-    /// Lets the kernel take the last replies of a connection that ends in order, so that they outlive this process.
+    /// Lets the kernel take the last replies of a connection that ends in order, so that they
+    /// outlive this process.
     pub(crate) fn buffer_much(self) {
         self.limit_unsent(i32::MAX);
     }
@@ -51,13 +53,14 @@ impl Socket {
         let _ = (self, bytes);
     }
 
-    /// Makes closing the socket reset the connection. The client's next write then fails, even if it has bytes left to read.
+    /// Makes closing the socket reset the connection. The client's next write then fails, even if
+    /// it has bytes left to read.
     pub(crate) fn reset_on_close(self) {
         let _ = SockRef::from(&self.borrow()).set_linger(Some(Duration::ZERO));
     }
 
-    /// Lets the system close the connection if its other end takes nothing for this time. On other systems than Linux, the
-    /// connection stays until their buffers are full.
+    /// Lets the system close the connection if its other end takes nothing for this time. On other
+    /// systems than Linux, the connection stays until their buffers are full.
     pub(crate) fn close_if_unread(self, limit: Duration) {
         #[cfg(target_os = "linux")]
         let _ = SockRef::from(&self.borrow()).set_tcp_user_timeout(Some(limit));
@@ -129,8 +132,8 @@ impl Socket {
     }
 
     fn borrow(&self) -> BorrowedFd<'_> {
-        // SAFETY: the socket stays open while this value is used. It cannot be borrowed from its owner, because hyper and
-        // the WebSocket library hide the stream.
+        // SAFETY: the socket stays open while this value is used. It cannot be borrowed from its
+        // owner, because hyper and the WebSocket library hide the stream.
         unsafe { BorrowedFd::borrow_raw(self.0) }
     }
 }

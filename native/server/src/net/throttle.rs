@@ -1,5 +1,5 @@
-//! Lets tasks take turns for work that many clients ask for at once, such as TLS handshakes and large replies. One thread
-//! does it beside the node, whose heartbeats must not wait.
+//! Lets tasks take turns for work that many clients ask for at once, such as TLS handshakes and
+//! large replies. One thread does it beside the node, whose heartbeats must not wait.
 
 use core::cell::{Cell, RefCell};
 use core::future::poll_fn;
@@ -25,7 +25,8 @@ impl Turns {
         })
     }
 
-    /// Whether work of this weight may be done now. If not, `waker` is woken when it is worth asking again.
+    /// Whether work of this weight may be done now. If not, `waker` is woken when it is worth
+    /// asking again.
     pub(crate) fn take(self: &Rc<Self>, weight: usize, waker: &Waker) -> bool {
         self.keep_renewing();
         let task = waker.data().addr();
@@ -51,7 +52,8 @@ impl Turns {
         .await
     }
 
-    /// Begins a new portion each time the sockets have been polled and all ready tasks have run, until no task waits.
+    /// Begins a new portion each time the sockets have been polled and all ready tasks have run,
+    /// until no task waits.
     async fn renew(self: Rc<Self>) {
         while self.is_renewing.get() {
             yield_now().await;

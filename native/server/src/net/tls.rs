@@ -1,5 +1,5 @@
-//! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of a connection has
-//! proved. `transport` decides which connections need it.
+//! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of
+//! a connection has proved. `transport` decides which connections need it.
 
 mod client_verifier;
 mod encrypted_key;
@@ -91,7 +91,8 @@ impl Tls {
         self.present.borrow().flaw.clone()
     }
 
-    /// Whether members that check host names can accept this server as `host`. It blocks while it asks DNS.
+    /// Whether members that check host names can accept this server as `host`. It blocks while it
+    /// asks DNS.
     pub(crate) fn is_for(&self, host: &str) -> bool {
         let present = self.present.borrow();
         present
@@ -110,8 +111,8 @@ impl Tls {
                 .is_some_and(|own| inspect::allows_clients(own))
     }
 
-    /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
-    /// the warnings about expiry when they are due.
+    /// Reads the files again. New connections use what they hold. Returns whether that is something
+    /// new. Also repeats the warnings about expiry when they are due.
     ///
     /// # Errors
     /// If the files cannot be used. What they held before stays in use.
@@ -153,7 +154,8 @@ impl Tls {
         let stream = acceptor.accept(stream).await.map_err(inspect::explained)?;
         let (socket, session) = stream.get_ref();
         let chain = session.peer_certificates().unwrap_or_default();
-        // The handshake has verified the chain, but with members it may have done so against their authorities.
+        // The handshake has verified the chain, but with members it may have done so against their
+        // authorities.
         let is_client = members.is_none() || is_trusted(chain, present.clients.as_deref());
         let own = chain.first().filter(|_| is_client);
         let binding = session.export_keying_material([0; 32], BINDING, None);

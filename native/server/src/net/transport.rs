@@ -1,5 +1,6 @@
-//! What every connection passes first, to this server and to other members: TLS, if the server has a certificate. A port
-//! takes connections with TLS and without; the settings say which of the latter may stay.
+//! What every connection passes first, to this server and to other members: TLS, if the server has
+//! a certificate. A port takes connections with TLS and without; the settings say which of the
+//! latter may stay.
 
 use core::future::poll_fn;
 use core::net::SocketAddr;
@@ -31,8 +32,8 @@ const HANDSHAKE_STEPS: usize = 16;
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 /// Time between two looks at the files of the certificates.
 const RELOAD_EVERY: Duration = Duration::from_secs(10);
-/// The first byte of every TLS connection. No HTTP request begins with it, and no packet of ZooKeeper's protocol is so
-/// long.
+/// The first byte of every TLS connection. No HTTP request begins with it, and no packet of
+/// ZooKeeper's protocol is so long.
 const HANDSHAKE: u8 = 0x16;
 /// The longest wait for a place in the next stage. Clients give up sooner.
 const PLACE_LIMIT: Duration = Duration::from_secs(30);
@@ -46,7 +47,8 @@ pub(crate) struct Endpoint {
     protocol: Protocol,
     port_tls: PortTls,
     turns: Rc<Turns>,
-    /// The proxy for all connections to other members, with which `otterkeeper dev` splits its cluster.
+    /// The proxy for all connections to other members, with which `otterkeeper dev` splits its
+    /// cluster.
     proxy: Option<SocketAddr>,
     plain: Plain,
     tickets: Tickets,
@@ -184,7 +186,8 @@ impl Endpoint {
         }
     }
 
-    /// Connects to another member, with TLS if this server has a certificate. The binding is that of the connection.
+    /// Connects to another member, with TLS if this server has a certificate. The binding is that
+    /// of the connection.
     ///
     /// # Errors
     /// If there is no connection, or the certificate of the other end is not that of a member.
@@ -210,7 +213,8 @@ impl Endpoint {
         }
     }
 
-    /// Reads renewed certificates for as long as it is polled. `asked` ends when an operator asks for that.
+    /// Reads renewed certificates for as long as it is polled. `asked` ends when an operator asks
+    /// for that.
     pub(crate) async fn keep_fresh(&self, mut asked: impl AsyncFnMut()) {
         let mut logged = String::new();
         loop {

@@ -47,7 +47,8 @@ pub(crate) fn port_of(address: &str) -> Option<u16> {
     address.rsplit_once(':')?.1.parse().ok()
 }
 
-/// Whether the host stands for all addresses of a machine, so that nothing can connect to it from elsewhere.
+/// Whether the host stands for all addresses of a machine, so that nothing can connect to it from
+/// elsewhere.
 pub(crate) fn is_any(address: &str) -> bool {
     let host = host_of(address).parse::<IpAddr>();
     host.is_ok_and(|host| host.is_unspecified())

@@ -1,8 +1,10 @@
-//! The limit of open files, which every connection counts towards. Clients get the greater part of it. The rest is kept
-//! back, so that clients never take a file from the log, a connection from a member, or an answer from monitoring.
+//! The limit of open files, which every connection counts towards. Clients get the greater part of
+//! it. The rest is kept back, so that clients never take a file from the log, a connection from a
+//! member, or an answer from monitoring.
 //!
-//! The kernel gives a new file the lowest number that is free. A connection whose number is near the limit is therefore
-//! one too many, and connections that are only kept below a number cannot fill what is above it.
+//! The kernel gives a new file the lowest number that is free. A connection whose number is near
+//! the limit is therefore one too many, and connections that are only kept below a number cannot
+//! fill what is above it.
 
 use std::fs;
 use std::os::fd::AsRawFd;

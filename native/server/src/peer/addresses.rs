@@ -45,8 +45,8 @@ impl Advertised {
         let clients = settings.clients.clone();
         let has_new_clients = match &identity.clients {
             Some(settled) => *settled != clients,
-            // The first address that an operator names is new to a cluster that formed without one. An empty server
-            // gets its address as it joins, and must not undo a later `reconfig`.
+            // The first address that an operator names is new to a cluster that formed without one.
+            // An empty server gets its address as it joins, and must not undo a later `reconfig`.
             None => identity.cluster.is_some() && is_named(&clients),
         };
         Self {
@@ -109,7 +109,8 @@ impl Peers {
                 continue;
             };
             let mut advertised = peer.advertised.borrow_mut();
-            // From here on an operator may choose another one. The handshake may have come after `before`.
+            // From here on an operator may choose another one. The handshake may have come after
+            // `before`.
             let mut both = before.member(member.id).into_iter().chain([member]);
             advertised.has_new_clients &= both.all(|other| other.clients != advertised.clients);
             let had = before.member(member.id).map(|member| &member.address);

@@ -1,5 +1,5 @@
-//! The life of a connection: dialling, accepting, and carrying messages until it breaks. `admission` decides
-//! which peers are accepted.
+//! The life of a connection: dialling, accepting, and carrying messages until it breaks.
+//! `admission` decides which peers are accepted.
 
 use core::cell::Cell;
 use core::time::Duration;
@@ -120,8 +120,8 @@ impl Peers {
                 let answer = self.hello(from, "", lane, proof).await;
                 let we_were_empty = answer.cluster.is_none();
                 let sent = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
-                // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
-                // learn of it.
+                // If a cluster was formed meanwhile, closing the connection makes the peer dial
+                // again and learn of it.
                 let peer_was_empty = hello.cluster.is_none();
                 let stale = we_were_empty && peer_was_empty && self.lifecycle().cluster().is_some();
                 if sent.is_some() && !stale {
@@ -200,8 +200,8 @@ impl Peers {
         }
     }
 
-    /// Dials a peer that should dial this member but stays silent. The cluster may have removed this member
-    /// while it was away, and it learns of that only by dialling.
+    /// Dials a peer that should dial this member but stays silent. The cluster may have removed
+    /// this member while it was away, and it learns of that only by dialling.
     async fn dial_if_forgotten(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
         let mut failures = 0;
         while !peer.gone.get() {
@@ -341,8 +341,8 @@ impl Peers {
         }
     }
 
-    /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after the
-    /// process, and its log decides which peers are accepted.
+    /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after
+    /// the process, and its log decides which peers are accepted.
     async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
         let is_waiting =

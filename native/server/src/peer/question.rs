@@ -1,6 +1,6 @@
-//! Questions that members ask each other for people, beside the messages of their nodes: what a member does, and which
-//! clients it has. They are texts on the connections that members have anyway, so only members ask. `cluster_report` knows what they
-//! mean.
+//! Questions that members ask each other for people, beside the messages of their nodes: what a
+//! member does, and which clients it has. They are texts on the connections that members have
+//! anyway, so only members ask. `cluster_report` knows what they mean.
 
 use core::cell::{Cell, RefCell};
 use core::pin::Pin;
@@ -108,7 +108,8 @@ impl Peers {
         let _ = self.0.answerer.set(answerer);
     }
 
-    /// Asks a member, which may be this one. The answer comes later, or the channel closes if the connection ends.
+    /// Asks a member, which may be this one. The answer comes later, or the channel closes if the
+    /// connection ends.
     pub(crate) fn ask(
         &self,
         to: NodeId,

@@ -1,5 +1,5 @@
-//! Selects the peers that this member connects to: the members in its log, those that a handshake named, and
-//! for a short time removed ones.
+//! Selects the peers that this member connects to: the members in its log, those that a handshake
+//! named, and for a short time removed ones.
 
 use core::time::Duration;
 use std::rc::Rc;

@@ -266,8 +266,8 @@ async fn next(socket: &mut Socket<Stream>) -> PeerMessage {
         .expect("a message within the time limit")
 }
 
-/// A peer reads nothing from the bulk connection until sockets and queue are full. Every heartbeat arrives
-/// all the same.
+/// A peer reads nothing from the bulk connection until sockets and queue are full. Every heartbeat
+/// arrives all the same.
 #[test]
 fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
     let scratch = tempfile::tempdir().unwrap();

@@ -1,4 +1,5 @@
-//! What travels over a connection between members: the handshake, credentials, queues of frames and pings.
+//! What travels over a connection between members: the handshake, credentials, queues of frames and
+//! pings.
 
 pub(super) mod compression;
 pub(super) mod credentials;

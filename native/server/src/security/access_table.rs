@@ -1,8 +1,10 @@
-//! The access table: what each HTTP route, four-letter word and client operation reveals or changes, and thereby who may
-//! use it. A route or word without a row is refused, and an operation without one does not compile.
+//! The access table: what each HTTP route, four-letter word and client operation reveals or
+//! changes, and thereby who may use it. A route or word without a row is refused, and an operation
+//! without one does not compile.
 //
-// To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in `docs/access.md` and in the
-// expectations of `tests/security/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
+// To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in
+// `docs/access.md` and in the expectations of `tests/security/access/doors.rs`. Tests fail until
+// all four agree. The handler needs no check of its own.
 
 use otterkeeper_node::request::Request;
 
@@ -11,7 +13,8 @@ use crate::security::Part;
 /// What a request reveals or changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Access {
-    /// Whether the server runs and serves. Over HTTP it needs neither TLS nor a certificate, for a container's probes.
+    /// Whether the server runs and serves. Over HTTP it needs neither TLS nor a certificate, for a
+    /// container's probes.
     Health,
     /// Fixed text that is the same on every server.
     Description,
@@ -21,8 +24,9 @@ pub(crate) enum Access {
     Metrics,
     /// Members, roles, sizes and settings. For anyone, unless `admin-only` has `status`.
     Status,
-    /// Sessions, watched paths and ephemeral znodes. For anyone if `four-letter-words` allows this word, which shows the
-    /// same. Otherwise for administrators, and for those who may have [`Self::Everything`].
+    /// Sessions, watched paths and ephemeral znodes. For anyone if `four-letter-words` allows this
+    /// word, which shows the same. Otherwise for administrators, and for those who may have
+    /// [`Self::Everything`].
     Clients(&'static str),
     /// An AdminServer command, which has the access of its row in [`WORDS`].
     Command,
@@ -34,12 +38,14 @@ pub(crate) enum Access {
     Read,
     /// Changes znodes. The node applies `enforce-auth` and the ACLs.
     Write,
-    /// Changes the members in ZooKeeper's way. The node applies `reconfig` and the ACL of `/zookeeper/config`.
+    /// Changes the members in ZooKeeper's way. The node applies `reconfig` and the ACL of
+    /// `/zookeeper/config`.
     Reconfig,
-    /// Changes the cluster, or shows its recent history. For administrators, or for anyone if the server has none.
+    /// Changes the cluster, or shows its recent history. For administrators, or for anyone if the
+    /// server has none.
     Administration,
-    /// All data, regardless of ACLs. For administrators, or, if the server has none, for a client that can read all of it
-    /// anyway.
+    /// All data, regardless of ACLs. For administrators, or, if the server has none, for a client
+    /// that can read all of it anyway.
     Everything,
     /// The traffic between members. The peer handshake checks the secret or the certificate.
     Peer,
@@ -49,7 +55,8 @@ pub(crate) enum Access {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reach {
     Anywhere,
-    /// Its own and those of the other members, so that the command line there can ask all members and follow the leader.
+    /// Its own and those of the other members, so that the command line there can ask all members
+    /// and follow the leader.
     Members,
     Local,
 }
@@ -59,8 +66,8 @@ use Access::{
     Peer, Read, Reconfig, Session, Status, Write,
 };
 
-/// HTTP routes: the method, the path as the router has it, and the access. `GET` covers `HEAD`, and `*` every method. A row
-/// with `?flag` takes precedence for requests that have this parameter.
+/// HTTP routes: the method, the path as the router has it, and the access. `GET` covers `HEAD`, and
+/// `*` every method. A row with `?flag` takes precedence for requests that have this parameter.
 #[rustfmt::skip]
 const ROUTES: &[(&str, &str, Access)] = &[
     ("GET",    "/healthz",                     Health),
@@ -119,8 +126,9 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("GET",    "/peer",                        Peer),
 ];
 
-/// Four-letter words: the word, the names of the AdminServer command that says the same (ZooKeeper lists the first), and the
-/// access. Except for administrators' commands, `four-letter-words` must allow the word too.
+/// Four-letter words: the word, the names of the AdminServer command that says the same (ZooKeeper
+/// lists the first), and the access. Except for administrators' commands, `four-letter-words` must
+/// allow the word too.
 #[rustfmt::skip]
 pub(crate) const WORDS: &[(&str, &[&str], Access)] = &[
     ("conf", &["configuration", "conf", "config"], Status),
@@ -165,7 +173,8 @@ impl Access {
         }
     }
 
-    /// The access of a request that the router has matched to `route` and that has these query parameters.
+    /// The access of a request that the router has matched to `route` and that has these query
+    /// parameters.
     pub(crate) fn of_route(method: &str, route: &str, parameters: &[String]) -> Option<Self> {
         let method = if method == "HEAD" { "GET" } else { method };
         let find = |route: &str| {

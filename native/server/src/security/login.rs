@@ -1,4 +1,5 @@
-//! Logins that the server checks outside the node: Kerberos, other digest algorithms, and the `ensemble` scheme.
+//! Logins that the server checks outside the node: Kerberos, other digest algorithms, and the
+//! `ensemble` scheme.
 
 mod gssapi;
 pub(crate) mod kerberos;
@@ -41,8 +42,8 @@ impl Logins {
         }
     }
 
-    /// Loads the Kerberos library if there is a keytab, and checks that it has the server's key. This may set a variable of
-    /// the environment, so call it before starting threads.
+    /// Loads the Kerberos library if there is a keytab, and checks that it has the server's key.
+    /// This may set a variable of the environment, so call it before starting threads.
     pub(crate) fn load(&mut self) -> anyhow::Result<()> {
         let (Some(keytab), Some(principal)) = (&self.keytab, &self.principal) else {
             return Ok(());

@@ -35,8 +35,8 @@ pub enum Preset {
     Is(&'static str),
 }
 
-/// The type of a setting's value. A function that refuses a value returns the reason, which is printed
-/// after the name of the flag.
+/// The type of a setting's value. A function that refuses a value returns the reason, which is
+/// printed after the name of the flag.
 #[derive(Clone, Copy)]
 pub(super) enum Value {
     /// A number in this range.

@@ -27,7 +27,8 @@ pub struct Setup {
     pub listen: String,
     /// HOST:PORT of the port for ZooKeeper's protocol, if there is one.
     pub zk_listen: Option<String>,
-    /// HOST:PORT at which ZooKeeper's clients reach this server, if an operator has named it for them.
+    /// HOST:PORT at which ZooKeeper's clients reach this server, if an operator has named it for
+    /// them.
     pub zk_advertise: Option<String>,
     /// HOST:PORT of each member, this one included.
     pub members: BTreeMap<NodeId, String>,
@@ -57,7 +58,8 @@ pub struct Setup {
     pub flight_bytes: u64,
     /// HOST:PORT at which the other members reach this server, if `--advertise` names it.
     pub(crate) advertise: Option<String>,
-    /// This server's address for clients as the configuration holds it, if `--zk-config-entry` applies.
+    /// This server's address for clients as the configuration holds it, if `--zk-config-entry`
+    /// applies.
     pub(crate) zk_config_entry: Option<String>,
     /// Whether this server asks to be added as a learner.
     pub(crate) is_learner: bool,

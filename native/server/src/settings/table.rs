@@ -1,5 +1,5 @@
-//! The settings of a server, one entry each. Flags, TOML keys, environment variables, checks, `--help` and
-//! the documentation all come from this table.
+//! The settings of a server, one entry each. Flags, TOML keys, environment variables, checks,
+//! `--help` and the documentation all come from this table.
 
 mod clients;
 mod logins;

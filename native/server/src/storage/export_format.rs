@@ -1,6 +1,6 @@
-//! The file of `export`: lines of JSON. The first line describes the file. Each further one has a znode, parents
-//! before their children, or the quota of a subtree. The last line has the counts and a checksum, so that a file
-//! that was cut off is not taken for a whole one.
+//! The file of `export`: lines of JSON. The first line describes the file. Each further one has a
+//! znode, parents before their children, or the quota of a subtree. The last line has the counts
+//! and a checksum, so that a file that was cut off is not taken for a whole one.
 //!
 //! Format 1 has neither quotas nor a last line, and shows no single moment. `import` reads both.
 
@@ -100,12 +100,13 @@ pub struct End {
     pub znodes: u64,
     /// How many of these are ephemeral.
     pub ephemeral: u64,
-    /// How many of these have an ACL without its password hashes, which the exporting client may not read.
+    /// How many of these have an ACL without its password hashes, which the exporting client may
+    /// not read.
     pub hidden_hashes: u64,
     /// Number of lines with a quota.
     pub quotas: u64,
-    /// CRC-32C of all lines before this one, as 8 hexadecimal digits. Each line counts with one line feed after it,
-    /// whatever ends it in the file.
+    /// CRC-32C of all lines before this one, as 8 hexadecimal digits. Each line counts with one
+    /// line feed after it, whatever ends it in the file.
     pub crc32c: String,
 }
 
@@ -214,8 +215,8 @@ impl QuotaLine {
     }
 }
 
-/// Number of children ever created. The cversion counts creations and deletions, so adding the present
-/// children gives twice the number.
+/// Number of children ever created. The cversion counts creations and deletions, so adding the
+/// present children gives twice the number.
 pub fn children_created(stat: &Stat) -> u32 {
     let twice = i64::from(stat.cversion) + i64::from(stat.num_children);
     u32::try_from(twice / 2).unwrap_or(0)

@@ -1,5 +1,6 @@
-//! The file operations that the log and the snapshots need, in one flat directory. `Dir` implements them for
-//! the operating system. Crash tests implement them with a disk that loses everything that was not synced.
+//! The file operations that the log and the snapshots need, in one flat directory. `Dir` implements
+//! them for the operating system. Crash tests implement them with a disk that loses everything that
+//! was not synced.
 
 pub(crate) mod untouched;
 
@@ -15,7 +16,8 @@ use std::thread;
 use crate::os::uncached;
 use crate::telemetry::incidents::{Incident, note};
 
-/// How often an operation is tried again that lacked room or a descriptor, with a pause before each attempt.
+/// How often an operation is tried again that lacked room or a descriptor, with a pause before each
+/// attempt.
 const ATTEMPTS: u32 = 50;
 
 /// A directory. Clones stand for the same directory.
@@ -67,7 +69,8 @@ pub trait File: Send + 'static {
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// Tries `work` again while the system lacks room or descriptors. `work` must be able to begin anew.
+/// Tries `work` again while the system lacks room or descriptors. `work` must be able to begin
+/// anew.
 pub(crate) fn patiently<F: Files, T>(
     files: &F,
     mut work: impl FnMut() -> io::Result<T>,
@@ -89,7 +92,8 @@ pub(crate) fn patiently<F: Files, T>(
     }
 }
 
-/// Whether the files of a running server wait for room as long as it takes. Clones share the answer.
+/// Whether the files of a running server wait for room as long as it takes. Clones share the
+/// answer.
 #[derive(Clone, Default)]
 pub struct WaitForSpace(Arc<AtomicBool>);
 
@@ -121,7 +125,8 @@ pub(crate) fn lacks_descriptors(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE))
 }
 
-/// Creates a directory for its owner only, and the missing ones above it, and makes their names durable.
+/// Creates a directory for its owner only, and the missing ones above it, and makes their names
+/// durable.
 pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());

@@ -1,5 +1,5 @@
-//! Identity of a replica, created with the data directory and kept in its file `identity`. The directory's
-//! lock keeps other processes out. `peer` forms a cluster from several replicas.
+//! Identity of a replica, created with the data directory and kept in its file `identity`. The
+//! directory's lock keeps other processes out. `peer` forms a cluster from several replicas.
 
 mod checksum;
 
@@ -112,8 +112,8 @@ pub struct Cluster {
     pub members: Vec<Member>,
 }
 
-/// Name of a file that shows that another program uses the directory, ZooKeeper for example. Hidden files,
-/// `lost+found` and the files of an interrupted first start do not count.
+/// Name of a file that shows that another program uses the directory, ZooKeeper for example. Hidden
+/// files, `lost+found` and the files of an interrupted first start do not count.
 fn foreign(path: &Path) -> io::Result<Option<String>> {
     let mut found = None;
     for entry in fs::read_dir(path)? {
@@ -128,8 +128,8 @@ fn foreign(path: &Path) -> io::Result<Option<String>> {
     Ok(found)
 }
 
-/// Refuses a new directory above or below that of a member. One of the two paths is probably a mistake, and a server
-/// would start empty beside its data.
+/// Refuses a new directory above or below that of a member. One of the two paths is probably a
+/// mistake, and a server would start empty beside its data.
 fn refuse_nested(path: &Path) -> io::Result<()> {
     if path.join("identity").exists() {
         return Ok(());
@@ -179,7 +179,8 @@ pub struct Identity {
     /// Addresses of the members when this replica joined them. Its log may not contain them yet.
     #[serde(default)]
     pub contacts: BTreeMap<NodeId, String>,
-    /// The member's address for clients that the configuration has taken over. Another one has yet to be.
+    /// The member's address for clients that the configuration has taken over. Another one has yet
+    /// to be.
     #[serde(default)]
     pub clients: Option<String>,
     /// Present if the cluster began by swapping ZooKeeper's servers for these.
@@ -197,8 +198,8 @@ pub(super) struct Swap {
 }
 
 impl Identity {
-    /// Reads the identity with which member `node` would start in a directory, and changes nothing there. `None` if the
-    /// directory has none yet.
+    /// Reads the identity with which member `node` would start in a directory, and changes nothing
+    /// there. `None` if the directory has none yet.
     pub(crate) fn for_start(path: &Path, node: NodeId) -> io::Result<Option<Self>> {
         match Self::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -286,7 +287,8 @@ impl DataDir {
     /// Opens and locks the directory. Creates it if it is absent.
     ///
     /// # Errors
-    /// If the directory cannot be created, holds files of another program, or is used by another process.
+    /// If the directory cannot be created, holds files of another program, or is used by another
+    /// process.
     pub fn lock(path: &Path) -> io::Result<Self> {
         if path.exists() && !path.is_dir() {
             return Err(io::Error::other(NOT_A_DIRECTORY));

@@ -1,5 +1,5 @@
-//! The data directory of a new cluster of one member that has its data from the start: from a backup, or from another
-//! system.
+//! The data directory of a new cluster of one member that has its data from the start: from a
+//! backup, or from another system.
 
 use std::path::Path;
 
@@ -20,8 +20,8 @@ use super::store::{self, Store};
 use super::wal::{SEGMENT_BYTES, Wal};
 use crate::os::clock::Clock;
 
-/// How far the zxids of a new cluster are at least above those of the ZooKeeper that it replaces, which may go on through
-/// many epochs after its data was copied.
+/// How far the zxids of a new cluster are at least above those of the ZooKeeper that it replaces,
+/// which may go on through many epochs after its data was copied.
 const ABOVE_ZOOKEEPER: u64 = 1 << 40;
 /// Bytes of one part of the snapshot.
 const PART_BYTES: u64 = 256 << 10;
@@ -145,7 +145,8 @@ fn save(
     Ok(())
 }
 
-/// The write that replaces a log by the first snapshot of a new cluster, in a term that is at least `term`.
+/// The write that replaces a log by the first snapshot of a new cluster, in a term that is at least
+/// `term`.
 fn first_records(meta: SnapshotMeta, term: Term) -> Records {
     Records {
         vote: Some(Vote {

@@ -1,7 +1,8 @@
-//! Snapshots on disk, one file each. A snapshot is written part by part into a temporary file, which gets its
-//! final name once it is synced. The log says which snapshot replaces its beginning.
-//! `file` has the format of a file, which is named after its last entry: `00000000000003e8-0000000000000002.snap` is the
-//! snapshot up to entry 1000 of term 2, both in hexadecimal.
+//! Snapshots on disk, one file each. A snapshot is written part by part into a temporary file,
+//! which gets its final name once it is synced. The log says which snapshot replaces its beginning.
+//! `file` has the format of a file, which is named after its last entry:
+//! `00000000000003e8-0000000000000002.snap` is the snapshot up to entry 1000 of term 2, both in
+//! hexadecimal.
 
 #[doc(hidden)]
 pub mod file;
@@ -36,8 +37,8 @@ struct Unfinished<F> {
 }
 
 impl<F: Files> Snapshots<F> {
-    /// Opens the snapshots in `files`. Deletes all files except the snapshot `in_force`, the one that the log
-    /// names.
+    /// Opens the snapshots in `files`. Deletes all files except the snapshot `in_force`, the one
+    /// that the log names.
     ///
     /// # Errors
     /// If the files cannot be listed or deleted.
@@ -68,8 +69,8 @@ impl<F: Files> Snapshots<F> {
         })
     }
 
-    /// Writes one part of a snapshot. With the last part the snapshot becomes durable and gets its final
-    /// name.
+    /// Writes one part of a snapshot. With the last part the snapshot becomes durable and gets its
+    /// final name.
     ///
     /// # Errors
     /// If the operating system reports an error.

@@ -1,6 +1,6 @@
-//! The write-ahead log of a node: votes, entries, and descriptions of snapshots. `Wal::append` writes a batch
-//! with one write and one sync. This module knows the order and the encoding of records, not their meaning to
-//! Raft.
+//! The write-ahead log of a node: votes, entries, and descriptions of snapshots. `Wal::append`
+//! writes a batch with one write and one sync. This module knows the order and the encoding of
+//! records, not their meaning to Raft.
 //!
 //! The log consists of segment files, which are filled with zeroes before they are used, and reused
 //! afterwards. A segment that has grown for one very long record is deleted instead. A segment that
@@ -27,15 +27,17 @@
 //! Numbers are little-endian. `wire::encode_configuration` of the core encodes configurations.
 //! ```
 //!
-//! The first record of a segment is its opening, which repeats the state of the log so far, so that older
-//! segments can be deleted. Each group names the end of the last group that was synced before it. An
-//! unreadable group is therefore *damage* if a later group names a position after it: the server refuses to
-//! start. Otherwise it is a *torn tail*: zeroes overwrite it before anything is appended. A log that
-//! ends before the position in its `mark`, a file beside the segments, is refused too.
+//! The first record of a segment is its opening, which repeats the state of the log so far, so that
+//! older segments can be deleted. Each group names the end of the last group that was synced before
+//! it. An unreadable group is therefore *damage* if a later group names a position after it: the
+//! server refuses to start. Otherwise it is a *torn tail*: zeroes overwrite it before anything is
+//! appended. A log that ends before the position in its `mark`, a file beside the segments, is
+//! refused too.
 //!
-//! After a failed sync Linux keeps the data in memory and never writes it. A server that starts again reads it
-//! all the same. So recovery writes everything again that no group names as synced, zeroes included, unless the
-//! last server has closed the log. An entry at index i replaces all entries from i on that were written before it.
+//! After a failed sync Linux keeps the data in memory and never writes it. A server that starts
+//! again reads it all the same. So recovery writes everything again that no group names as synced,
+//! zeroes included, unless the last server has closed the log. An entry at index i replaces all
+//! entries from i on that were written before it.
 
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::collections::VecDeque;
@@ -62,7 +64,8 @@ use self::layout::{HEADER, LogPosition, Record, SECTOR, State};
 use self::mark::Mark;
 use self::segment::{Attempt, FREE_SEGMENTS, Preparation, Prepared};
 
-/// Bytes of the segments that hold no needed entry. The log writes there before it takes more of the disk.
+/// Bytes of the segments that hold no needed entry. The log writes there before it takes more of
+/// the disk.
 static REUSABLE_BYTES: AtomicU64 = AtomicU64::new(0);
 static WAITS_FOR_ROOM: AtomicBool = AtomicBool::new(false);
 
@@ -154,8 +157,8 @@ pub struct Recovered {
 }
 
 impl<F: Files> Wal<F> {
-    /// Opens the log in `files`, or creates one. `salt` must be the same at every start and unknown to
-    /// clients.
+    /// Opens the log in `files`, or creates one. `salt` must be the same at every start and unknown
+    /// to clients.
     ///
     /// # Errors
     /// If the files cannot be read or written, or if synced data is missing.
@@ -206,12 +209,13 @@ impl<F: Files> Wal<F> {
         Ok((wal, recovered))
     }
 
-    /// Appends the batch in order, with one write and at most one sync. After `Ok` the records are written,
-    /// and durable if one of them asked for a sync. After an error the log must not be used again.
+    /// Appends the batch in order, with one write and at most one sync. After `Ok` the records are
+    /// written, and durable if one of them asked for a sync. After an error the log must not be
+    /// used again.
     ///
     /// # Errors
-    /// If the operating system reports an error. A failed sync is never repeated: its success would not prove
-    /// that the data is on the disk.
+    /// If the operating system reports an error. A failed sync is never repeated: its success would
+    /// not prove that the data is on the disk.
     pub fn append(&mut self, batch: impl IntoIterator<Item = Records>) -> io::Result<()> {
         let mut sync = false;
         let mut group = layout::begin_group(&mut self.buffer);
@@ -242,9 +246,10 @@ impl<F: Files> Wal<F> {
         Ok(())
     }
 
-    /// Prepares the next segment unless that has been done, so that a change of segments need not wait. `run`
-    /// decides where the work is done, usually on another thread. Without this call, the segment is created
-    /// when it is needed. Surplus freed segments are deleted in the same way.
+    /// Prepares the next segment unless that has been done, so that a change of segments need not
+    /// wait. `run` decides where the work is done, usually on another thread. Without this call,
+    /// the segment is created when it is needed. Surplus freed segments are deleted in the same
+    /// way.
     pub fn prepare(&mut self, run: impl FnOnce(Box<dyn FnOnce() + Send>)) {
         self.collect_prepared();
         let has_surplus =
@@ -279,8 +284,8 @@ impl<F: Files> Wal<F> {
         prepared.file
     }
 
-    /// Records the end of the log as synced, so that damage to the last group is noticed too, and makes the
-    /// mark durable. Call it at a clean stop.
+    /// Records the end of the log as synced, so that damage to the last group is noticed too, and
+    /// makes the mark durable. Call it at a clean stop.
     ///
     /// # Errors
     /// If the operating system reports an error.
@@ -328,7 +333,8 @@ impl<F: Files> Wal<F> {
 
     fn write_buffer(&mut self) -> io::Result<()> {
         if !self.buffer.is_empty() {
-            // A file system that never overwrites needs room for these bytes although the segment has them.
+            // A file system that never overwrites needs room for these bytes although the segment
+            // has them.
             let (current, offset) = (&mut self.current, self.end.offset);
             with_room(&self.files, || current.write_at(offset, &self.buffer))?;
             self.end.offset += self.buffer.len() as u64;
@@ -353,8 +359,8 @@ impl<F: Files> Wal<F> {
         Ok(())
     }
 
-    /// Closes the current segment and puts the opening of the next one into the buffer. The old segment is
-    /// synced first, so that only the last segment can have a torn tail.
+    /// Closes the current segment and puts the opening of the next one into the buffer. The old
+    /// segment is synced first, so that only the last segment can have a torn tail.
     fn next_segment(&mut self) -> io::Result<()> {
         self.sync()?;
         let attempt = match core::mem::replace(&mut self.next, Next::Absent) {

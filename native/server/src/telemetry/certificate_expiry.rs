@@ -1,4 +1,5 @@
-//! When the certificates of this server expire, and what the log, the metrics and the status say about that.
+//! When the certificates of this server expire, and what the log, the metrics and the status say
+//! about that.
 
 use core::time::Duration;
 use std::path::PathBuf;
@@ -8,7 +9,8 @@ use std::time::{Instant, SystemTime};
 use humantime::format_rfc3339_seconds;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// Warnings start this many days before a certificate expires. `deploy/monitoring/alerts.yml` has the same number.
+/// Warnings start this many days before a certificate expires. `deploy/monitoring/alerts.yml` has
+/// the same number.
 const NOTICE_DAYS: u32 = 30;
 /// The setting that names the server's own chain.
 pub(crate) const OWN: &str = "tls-cert";
@@ -133,7 +135,8 @@ pub(crate) fn outage() -> Option<String> {
     outage_of(&in_use().certificates, SystemTime::now())
 }
 
-/// An expired authority next to a valid one is only a leftover, and must not take every server out of service at once.
+/// An expired authority next to a valid one is only a leftover, and must not take every server out
+/// of service at once.
 fn outage_of(all: &[Validity], now: SystemTime) -> Option<String> {
     let has_valid = |setting| {
         all.iter()

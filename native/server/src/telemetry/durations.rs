@@ -139,7 +139,8 @@ impl Durations {
         self.sum_us.fetch_add(us * count, Ordering::Relaxed);
     }
 
-    /// For each bound, how many durations are not longer; then the number of all, and their sum in microseconds.
+    /// For each bound, how many durations are not longer; then the number of all, and their sum in
+    /// microseconds.
     pub(crate) fn totals(&self) -> ([u64; BOUNDS.len()], u64, u64) {
         let mut all = 0;
         let mut total = |count: &AtomicU64| {
@@ -155,7 +156,8 @@ impl Durations {
         self.totals().1
     }
 
-    /// The time in milliseconds that this part of all durations does not exceed, as exactly as the buckets tell.
+    /// The time in milliseconds that this part of all durations does not exceed, as exactly as the
+    /// buckets tell.
     pub(crate) fn quantile_ms(each: &[&Self], part: f64) -> f64 {
         let tally = Tally::of(each);
         tally.quantile_ms(part).unwrap_or(0.0)
@@ -191,8 +193,8 @@ impl Tally {
         }
     }
 
-    /// The time in milliseconds that this part of the durations does not exceed, as exactly as the buckets tell; `None`
-    /// without durations.
+    /// The time in milliseconds that this part of the durations does not exceed, as exactly as the
+    /// buckets tell; `None` without durations.
     pub(crate) fn quantile_ms(&self, part: f64) -> Option<f64> {
         let wanted = self.all as f64 * part;
         let (mut from_us, mut before) = (0, 0);

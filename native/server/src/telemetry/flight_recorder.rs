@@ -1,9 +1,9 @@
-//! The flight recorder: the last minutes of a server in memory, for a look back at an incident. It keeps headers of
-//! messages, roles, terms, indexes and the node's notes, and no payload.
+//! The flight recorder: the last minutes of a server in memory, for a look back at an incident. It
+//! keeps headers of messages, roles, terms, indexes and the node's notes, and no payload.
 //!
-//! Records go into blocks, the oldest of which is dropped when there is no room. Those of elections and faults have
-//! blocks of their own: a server under load fills its blocks with appends within minutes, and the last election shall
-//! still be there.
+//! Records go into blocks, the oldest of which is dropped when there is no room. Those of elections
+//! and faults have blocks of their own: a server under load fills its blocks with appends within
+//! minutes, and the last election shall still be there.
 
 use core::cell::RefCell;
 use std::collections::VecDeque;
@@ -23,7 +23,8 @@ const BLOCK: usize = 64 << 10;
 /// The part of all blocks that elections and faults have.
 const RARE: usize = 4;
 
-/// The recorder of a server, which its driver feeds. Without a [`FlightRecorder::begin`] it records nothing.
+/// The recorder of a server, which its driver feeds. Without a [`FlightRecorder::begin`] it records
+/// nothing.
 #[derive(Default)]
 pub(crate) struct FlightRecorder(RefCell<Option<Recording>>);
 

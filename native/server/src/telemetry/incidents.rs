@@ -1,6 +1,6 @@
-//! What an operator looks for when clients complain: closed connections, refused requests, expired sessions, slow
-//! writes. Each is counted for `/metrics` and logged, but only once in ten seconds for each kind, so that a thousand
-//! clients in trouble do not fill the log.
+//! What an operator looks for when clients complain: closed connections, refused requests, expired
+//! sessions, slow writes. Each is counted for `/metrics` and logged, but only once in ten seconds
+//! for each kind, so that a thousand clients in trouble do not fill the log.
 
 use core::time::Duration;
 use std::sync::{Mutex, PoisonError};
@@ -26,7 +26,8 @@ pub(crate) enum Incident {
     LongRequest,
     /// A connection was closed: what came is no request.
     Malformed,
-    /// A connection was closed: it connected without TLS or the certificate that it needs, or TLS failed.
+    /// A connection was closed: it connected without TLS or the certificate that it needs, or TLS
+    /// failed.
     NoTls,
     /// A connection was closed: its address has too many.
     CrowdedAddress,

@@ -22,7 +22,8 @@ impl Warnings {
         self.warn_of(message, message);
     }
 
-    /// Logs a sentence, unless there was another one on the same subject lately. Returns whether it did.
+    /// Logs a sentence, unless there was another one on the same subject lately. Returns whether it
+    /// did.
     pub(crate) fn warn_of(&self, subject: &str, message: &str) -> bool {
         let is_due = self.is_due(subject, Instant::now());
         if is_due {

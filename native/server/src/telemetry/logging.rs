@@ -1,8 +1,9 @@
-//! The log of a server, on standard error. A thread of its own writes the lines, so that a full disk, a closed pipe or
-//! a reader that hangs costs lines, which are counted, and neither ends nor stops the server.
+//! The log of a server, on standard error. A thread of its own writes the lines, so that a full
+//! disk, a closed pipe or a reader that hangs costs lines, which are counted, and neither ends nor
+//! stops the server.
 //!
-//! `tracing-appender` does the same, but prints to standard output when its thread hangs at the end of the process.
-//! That output usually leads to the same reader.
+//! `tracing-appender` does the same, but prints to standard output when its thread hangs at the end
+//! of the process. That output usually leads to the same reader.
 
 use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
@@ -29,7 +30,8 @@ const LAST_LINES_LIMIT: Duration = Duration::from_secs(1);
 static WRITER: OnceLock<LineWriter> = OnceLock::new();
 static FILTER: OnceLock<reload::Handle<Targets, Registry>> = OnceLock::new();
 
-/// Starts the log of this process, panics included. The last lines are written when the returned value is dropped.
+/// Starts the log of this process, panics included. The last lines are written when the returned
+/// value is dropped.
 pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastLines> {
     let writer = LineWriter::start(io::stderr())?;
     // There is one log in a process, so this is the first call.

@@ -1,5 +1,5 @@
-//! `otterkeeper acl`: shows and replaces ACLs, and computes digests. `get` and `set` equal zkCli's getAcl and
-//! setAcl.
+//! `otterkeeper acl`: shows and replaces ACLs, and computes digests. `get` and `set` equal zkCli's
+//! getAcl and setAcl.
 
 use std::process::ExitCode;
 
@@ -34,7 +34,8 @@ enum Command {
     },
     /// Print the digest ID for USER:PASSWORD, for use in ACLs and --super-digest.
     Digest {
-        /// User name and password. Pass `-` to read them from standard input, which keeps them out of the process list.
+        /// User name and password. Pass `-` to read them from standard input, which keeps them out
+        /// of the process list.
         #[arg(value_name = "USER:PASSWORD", value_parser = secret)]
         secret: String,
         /// Hash algorithm that the servers use.

@@ -1,5 +1,5 @@
-//! `getEphemerals`: lists ephemeral znodes. In a shell these are those of its session, as in zkCli. A session of one
-//! command has none, so outside a shell it shows those of all sessions.
+//! `getEphemerals`: lists ephemeral znodes. In a shell these are those of its session, as in zkCli.
+//! A session of one command has none, so outside a shell it shows those of all sessions.
 
 use otterkeeper_client::internal::Walk;
 use otterkeeper_node::base::id::SessionId;

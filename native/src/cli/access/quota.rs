@@ -1,5 +1,6 @@
-//! `quota`, and zkCli's `listquota`, `setquota` and `delquota`: quotas of subtrees, in ZooKeeper's znodes below
-//! `/zookeeper/quota`. The servers count what a subtree uses, and refuse writes that exceed a hard limit.
+//! `quota`, and zkCli's `listquota`, `setquota` and `delquota`: quotas of subtrees, in ZooKeeper's
+//! znodes below `/zookeeper/quota`. The servers count what a subtree uses, and refuse writes that
+//! exceed a hard limit.
 
 use std::process::ExitCode;
 
@@ -69,17 +70,20 @@ pub(crate) struct ListArgs {
 #[derive(clap::Args)]
 #[group(id = "limits", required = true, multiple = true)]
 pub(crate) struct SetLimits {
-    /// Soft limit on the number of znodes, including the root of the subtree. Exceeding it is reported, but writes
-    /// still succeed.
+    /// Soft limit on the number of znodes, including the root of the subtree. Exceeding it is
+    /// reported, but writes still succeed.
     #[arg(short = 'n', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
     count: Option<i64>,
-    /// Soft limit on the subtree's total data size, in bytes. Exceeding it is reported, but writes still succeed.
+    /// Soft limit on the subtree's total data size, in bytes. Exceeding it is reported, but writes
+    /// still succeed.
     #[arg(short = 'b', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
     bytes: Option<i64>,
-    /// Hard limit on the number of znodes, including the root of the subtree. Writes that would exceed it are rejected.
+    /// Hard limit on the number of znodes, including the root of the subtree. Writes that would
+    /// exceed it are rejected.
     #[arg(short = 'N', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
     hard_count: Option<i64>,
-    /// Hard limit on the subtree's total data size, in bytes. Writes that would exceed it are rejected.
+    /// Hard limit on the subtree's total data size, in bytes. Writes that would exceed it are
+    /// rejected.
     #[arg(short = 'B', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
     hard_bytes: Option<i64>,
 }

@@ -25,8 +25,9 @@ pub(crate) struct Args {
     recursive: bool,
     #[arg(value_parser = znode)]
     path: String,
-    /// New ACL, as comma-separated SCHEME:ID:PERMISSIONS entries, such as `world:anyone:r,auth::cdrwa`. The permissions
-    /// are create, delete, read, write and admin. The auth scheme means the users given with --auth.
+    /// New ACL, as comma-separated SCHEME:ID:PERMISSIONS entries, such as
+    /// `world:anyone:r,auth::cdrwa`. The permissions are create, delete, read, write and admin. The
+    /// auth scheme means the users given with --auth.
     #[arg(value_parser = list)]
     acl: AclList,
 }
@@ -48,7 +49,8 @@ pub(crate) fn list(text: &str) -> Result<AclList, String> {
     Ok(AclList(parsed))
 }
 
-/// Whether the id of the digest scheme has the form USER:DIGEST. As ZooKeeper does, the servers accept any text.
+/// Whether the id of the digest scheme has the form USER:DIGEST. As ZooKeeper does, the servers
+/// accept any text.
 fn may_match(entry: &Acl) -> bool {
     entry.scheme != "digest" || Algorithm::all().any(|algorithm| algorithm.fits(&entry.id))
 }

@@ -3,7 +3,8 @@
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 
-/// Commands that change nothing. Of two that are equally similar to a word, such a one is suggested.
+/// Commands that change nothing. Of two that are equally similar to a word, such a one is
+/// suggested.
 const READS: [&str; 15] = [
     "config",
     "count",
@@ -37,8 +38,8 @@ const HABITS: [(&str, &[&str]); 11] = [
     ("rmr", &["deleteall"]),
 ];
 
-/// The error as one line with the word that was probably meant. Without such a word, `help` says where to look, given the
-/// words of the command.
+/// The error as one line with the word that was probably meant. Without such a word, `help` says
+/// where to look, given the words of the command.
 pub(crate) fn in_a_line(
     error: &clap::Error,
     root: &Command,
@@ -79,7 +80,8 @@ fn addressed<'a>(error: &clap::Error, root: &'a Command) -> (String, &'a Command
     (words, command)
 }
 
-/// The environment variable that an invalid value comes from, if it does not come from the command line.
+/// The environment variable that an invalid value comes from, if it does not come from the command
+/// line.
 fn variable(error: &clap::Error, root: &Command) -> Option<String> {
     let (name, value) = (
         text(error, ContextKind::InvalidArg)?,
@@ -144,7 +146,8 @@ fn present_form(error: &clap::Error, command: &Command) -> Option<String> {
     }
 }
 
-/// The command whose name has at most two typing errors. Whether letters are capitals does not count.
+/// The command whose name has at most two typing errors. Whether letters are capitals does not
+/// count.
 fn nearest(word: &str, command: &Command) -> Option<String> {
     let commands = command
         .get_subcommands()

@@ -1,4 +1,5 @@
-//! Which member and which data directory a command means. The server's own settings can say it, so that nobody has to guess.
+//! Which member and which data directory a command means. The server's own settings can say it, so
+//! that nobody has to guess.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -20,8 +21,8 @@ pub(crate) struct SettingsFiles {
     /// TOML file with the server's settings. Flags and environment variables take precedence.
     #[arg(long, env = "OTTERKEEPER_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// ZooKeeper configuration file (zoo.cfg). All other settings take precedence over it. If the file does not exist,
-    /// the environment variables of ZooKeeper's container image are used.
+    /// ZooKeeper configuration file (zoo.cfg). All other settings take precedence over it. If the
+    /// file does not exist, the environment variables of ZooKeeper's container image are used.
     #[arg(long, env = "OTTERKEEPER_ZOO_CFG", value_name = "FILE")]
     zoo_cfg: Option<PathBuf>,
     /// Key in --zoo-cfg to ignore, such as an unsupported one. Can be repeated.

@@ -18,8 +18,8 @@ const SECRETS: [&str; 9] = [
 pub(crate) fn hide_secrets() {
     #[cfg(target_os = "linux")]
     if let Some((start, end)) = place() {
-        // SAFETY: the system has put the arguments of this process there. Nothing else uses them: the standard library
-        // copies them when it is asked.
+        // SAFETY: the system has put the arguments of this process there. Nothing else uses them:
+        // the standard library copies them when it is asked.
         let arguments = unsafe { core::slice::from_raw_parts_mut(start as *mut u8, end - start) };
         hide(arguments);
     }

@@ -1,5 +1,5 @@
-//! Times on the command line, such as `10s` or `1h30m`. A plain number is in milliseconds or in seconds, as the help of
-//! its flag says.
+//! Times on the command line, such as `10s` or `1h30m`. A plain number is in milliseconds or in
+//! seconds, as the help of its flag says.
 
 use core::time::Duration;
 

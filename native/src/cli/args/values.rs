@@ -1,4 +1,5 @@
-//! Parsers of the values that several commands take: addresses, paths of znodes, session ids and zxids.
+//! Parsers of the values that several commands take: addresses, paths of znodes, session ids and
+//! zxids.
 
 use otterkeeper_node::base::id::{Index, SessionId};
 use otterkeeper_node::service::path;
@@ -19,7 +20,8 @@ pub(crate) fn znode(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses the path of a znode that is only read. One slash at its end is left out, as shells add it.
+/// Parses the path of a znode that is only read. One slash at its end is left out, as shells add
+/// it.
 pub(crate) fn present_znode(text: &str) -> Result<String, String> {
     match text.strip_suffix('/') {
         None | Some("") => znode(text),
@@ -27,7 +29,8 @@ pub(crate) fn present_znode(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses the path of a new znode. It may end with a slash: the sequence number is then the whole name.
+/// Parses the path of a new znode. It may end with a slash: the sequence number is then the whole
+/// name.
 pub(crate) fn new_znode(text: &str) -> Result<String, String> {
     match text.strip_suffix('/') {
         None | Some("") => znode(text),

@@ -60,7 +60,8 @@ enum Command {
     MayStop(may_stop::Args),
     /// Transfer leadership to another member.
     Transfer(transfer::Args),
-    /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught up with the log.
+    /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught
+    /// up with the log.
     Add(members::Add),
     /// Replace a member that lost its disk with the empty server waiting under the same ID.
     Replace(members::ById),
@@ -70,9 +71,11 @@ enum Command {
     Promote(members::One),
     /// Remove a member. If it is the leader, it completes the change before stepping down.
     Remove(members::One),
-    /// Raise the feature level after all members are upgraded. Older versions cannot rejoin afterwards.
+    /// Raise the feature level after all members are upgraded. Older versions cannot rejoin
+    /// afterwards.
     RaiseLevel(operator::Operator),
-    /// Make a mirror take over from ZooKeeper once ZooKeeper's client ports are closed and every write is copied.
+    /// Make a mirror take over from ZooKeeper once ZooKeeper's client ports are closed and every
+    /// write is copied.
     TakeOver(take_over::Args),
 }
 

@@ -1,5 +1,5 @@
-//! `otterkeeper certificate`: makes an authority, and certificates of it for servers and clients. For clusters without
-//! an authority of their own.
+//! `otterkeeper certificate`: makes an authority, and certificates of it for servers and clients.
+//! For clusters without an authority of their own.
 
 mod renew;
 
@@ -33,7 +33,8 @@ const AUTHORITY: &str = "authority";
 /// How far the clocks of other machines may lag.
 const GRACE: Duration = Duration::from_secs(60 * 60);
 
-/// Create TLS certificates: first a certificate authority, then a certificate for each server and client.
+/// Create TLS certificates: first a certificate authority, then a certificate for each server and
+/// client.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -63,7 +64,8 @@ enum Command {
         #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(1..=3_650))]
         days: u32,
     },
-    /// Renew certificates, keeping their subjects, host names and keys. Running servers pick up the new files.
+    /// Renew certificates, keeping their subjects, host names and keys. Running servers pick up the
+    /// new files.
     Renew {
         /// Directory that holds the authority and the certificates.
         #[arg(value_name = "DIR")]

@@ -1,5 +1,6 @@
-//! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for experiments. This process
-//! is their supervisor: it serves the page on a port of its own, and injects the faults that are requested there.
+//! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for
+//! experiments. This process is their supervisor: it serves the page on a port of its own, and
+//! injects the faults that are requested there.
 
 mod control;
 mod demo;
@@ -36,13 +37,14 @@ use crate::cli::console::print::outln;
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
 
-/// The page's port for a cluster on the default ports, where the commands that control it look first.
+/// The page's port for a cluster on the default ports, where the commands that control it look
+/// first.
 const PAGE_PORT: u16 = 8079;
 
 /// Run a temporary cluster on this machine, and kill, pause or split its nodes.
 ///
-/// Without a subcommand, starts the cluster and prints the URL of its web page. The subcommands act on a cluster that is
-/// already running.
+/// Without a subcommand, starts the cluster and prints the URL of its web page. The subcommands act
+/// on a cluster that is already running.
 #[derive(clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
@@ -63,8 +65,8 @@ pub(crate) struct Args {
     /// cluster stops.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Port of the web page and its controls, always on 127.0.0.1. Defaults to 8079 if that is free and --http uses port
-    /// 8080, otherwise to any free port.
+    /// Port of the web page and its controls, always on 127.0.0.1. Defaults to 8079 if that is free
+    /// and --http uses port 8080, otherwise to any free port.
     #[arg(long, value_name = "PORT")]
     page_port: Option<u16>,
     /// Origin whose pages may use the nodes, such as `http://localhost:3000`. Can be repeated.
@@ -91,8 +93,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     outcome.map(|()| ExitCode::SUCCESS)
 }
 
-/// Creates a directory that only this user can read. A cluster that was killed may have left one with the same process
-/// number, whose data belongs to another cluster.
+/// Creates a directory that only this user can read. A cluster that was killed may have left one
+/// with the same process number, whose data belongs to another cluster.
 fn temporary_directory() -> anyhow::Result<PathBuf> {
     let base = env::temp_dir().join(format!("otterkeeper-dev-{}", std::process::id()));
     for attempt in 0..u8::MAX {
@@ -174,7 +176,8 @@ fn free_port(any: SocketAddr, reserved: &mut Vec<TcpSocket>) -> std::io::Result<
     Ok(address)
 }
 
-/// Opens the page's port. A port derived from `--http` could be one that another cluster is about to use.
+/// Opens the page's port. A port derived from `--http` could be one that another cluster is about
+/// to use.
 async fn listen(args: &Args) -> anyhow::Result<TcpListener> {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
     if args.page_port.is_none()
@@ -188,7 +191,8 @@ async fn listen(args: &Args) -> anyhow::Result<TcpListener> {
     bind(port).await.with_context(unusable)
 }
 
-/// Starts the nodes, and fails when all of them have exited. Nodes that were killed on request do not count.
+/// Starts the nodes, and fails when all of them have exited. Nodes that were killed on request do
+/// not count.
 async fn run_nodes(supervisor: &Supervisor, page: SocketAddr, json: bool) -> anyhow::Result<()> {
     let shared = &supervisor.shared;
     let started = supervisor.processes.heal();
@@ -236,7 +240,8 @@ fn announce(cluster: &Cluster, page: SocketAddr) {
     );
 }
 
-/// Removes the demo's znodes before the cluster stops, which takes a majority. Another signal skips it.
+/// Removes the demo's znodes before the cluster stops, which takes a majority. Another signal skips
+/// it.
 async fn remove_demo(supervisor: &Supervisor, signals: &mut Signals) {
     let Some(demo) = supervisor.shared.borrow().status().demo else {
         return;

@@ -1,4 +1,5 @@
-//! `otterkeeper flight save`: gathers the flight recordings of all members into one file, for the page.
+//! `otterkeeper flight save`: gathers the flight recordings of all members into one file, for the
+//! page.
 
 use core::time::Duration;
 use std::path::PathBuf;
@@ -40,8 +41,8 @@ struct Save {
     /// File to write, which must not exist yet, or - for standard output.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Include one member's snapshot and log so that the web page can replay them. The file then contains the same
-    /// data as a backup.
+    /// Include one member's snapshot and log so that the web page can replay them. The file then
+    /// contains the same data as a backup.
     #[arg(long)]
     with_data: bool,
     #[command(flatten)]

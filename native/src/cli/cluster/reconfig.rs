@@ -16,7 +16,8 @@ pub(crate) struct Args {
     /// Also print the Stat of /zookeeper/config.
     #[arg(short = 's', long)]
     stat: bool,
-    /// Apply the change only if the configuration has this version, in hexadecimal as printed by `config`.
+    /// Apply the change only if the configuration has this version, in hexadecimal as printed by
+    /// `config`.
     #[arg(short = 'v', long, value_name = "VERSION", value_parser = version)]
     version: Option<Index>,
     /// Comma-separated members to add or change, such as server.3=host:2888:3888:participant;2181.

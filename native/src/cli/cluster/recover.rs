@@ -1,5 +1,6 @@
-//! `otterkeeper recover`: makes a cluster of one member from its data directory, after a majority of the others was
-//! lost for good. The state at the end of the log becomes the first snapshot of the new cluster.
+//! `otterkeeper recover`: makes a cluster of one member from its data directory, after a majority
+//! of the others was lost for good. The state at the end of the log becomes the first snapshot of
+//! the new cluster.
 
 mod export;
 mod survivor;
@@ -28,9 +29,11 @@ use crate::cli::remote::protection::Access;
 /// A member that accepts no connection within this time counts as lost.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
-/// Create a new single-member cluster from a member's data directory after quorum is permanently lost.
+/// Create a new single-member cluster from a member's data directory after quorum is permanently
+/// lost.
 ///
-/// The server must be stopped. Writes that only the lost members had are lost, and all sessions expire.
+/// The server must be stopped. Writes that only the lost members had are lost, and all sessions
+/// expire.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Data directory of the member. With --check, repeat it to compare several.

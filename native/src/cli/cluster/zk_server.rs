@@ -1,4 +1,5 @@
-//! `otterkeeper zk-server`: the actions of ZooKeeper's `zkServer.sh`, with its output and exit codes.
+//! `otterkeeper zk-server`: the actions of ZooKeeper's `zkServer.sh`, with its output and exit
+//! codes.
 
 mod daemon;
 mod layout;
@@ -27,7 +28,8 @@ pub(crate) struct Args {
     script: Option<PathBuf>,
     /// Action to perform.
     action: Action,
-    /// Configuration file: a name in the --config directory, or a path. Defaults to $ZOOCFG, or else zoo.cfg.
+    /// Configuration file: a name in the --config directory, or a path. Defaults to $ZOOCFG, or
+    /// else zoo.cfg.
     file: Option<PathBuf>,
     #[command(flatten)]
     access: Access,

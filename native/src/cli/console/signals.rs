@@ -2,7 +2,8 @@
 //! that runs a job, all others that would end it. SIGHUP stays ignored if it was at the start, as
 //! under `nohup`. For a job, so do all but SIGTERM, as after `&` in a script.
 //!
-//! Changing a signal's action is `unsafe` in `nix` too, and no wrapper reads an action without replacing it.
+//! Changing a signal's action is `unsafe` in `nix` too, and no wrapper reads an action without
+//! replacing it.
 
 use core::future::poll_fn;
 use core::task::Poll;
@@ -25,8 +26,8 @@ pub(crate) enum Sender {
     Other,
 }
 
-/// Observes the signals from its creation on, also while it is not polled. The signals no longer end the process by
-/// themselves, so one value serves a whole command.
+/// Observes the signals from its creation on, also while it is not polled. The signals no longer
+/// end the process by themselves, so one value serves a whole command.
 pub(crate) struct Signals {
     streams: Vec<Signal>,
     /// Records who sent each signal, which tokio does not report.
@@ -213,8 +214,9 @@ fn treat_sent_faults_as_sigterm() {
     core::mem::forget(unsafe { Handlers::install(faults, SigHandler::SigAction(handle)) });
 }
 
-/// Makes the system send `signal` to the process of `command` when the thread that starts it ends, even if this
-/// process is killed. Only Linux can do so; elsewhere the process lives on after a kill.
+/// Makes the system send `signal` to the process of `command` when the thread that starts it ends,
+/// even if this process is killed. Only Linux can do so; elsewhere the process lives on after a
+/// kill.
 pub(crate) fn end_with_parent(command: &mut Command, signal: Kind) {
     #[cfg(target_os = "linux")]
     // SAFETY: the hook makes one system call, which is allowed between fork and exec.
@@ -236,8 +238,9 @@ pub(crate) async fn ended() -> Result<(), Failure> {
     Signals::listen().ended().await
 }
 
-/// Ends this process by the signal that it has caught. A shell ends a loop only if a command in it has died of Ctrl-C; an
-/// exit code is not enough. Returns the same exit code if the signal does not end the process.
+/// Ends this process by the signal that it has caught. A shell ends a loop only if a command in it
+/// has died of Ctrl-C; an exit code is not enough. Returns the same exit code if the signal does
+/// not end the process.
 pub(crate) fn end_by(signal: i32) -> u8 {
     print::flush();
     // SIGQUIT would write a core dump.

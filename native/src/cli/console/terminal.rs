@@ -1,4 +1,5 @@
-//! Keeps other clients' text from controlling the user's terminal. Output to a pipe or a file stays exact.
+//! Keeps other clients' text from controlling the user's terminal. Output to a pipe or a file stays
+//! exact.
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};

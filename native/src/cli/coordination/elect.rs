@@ -1,5 +1,5 @@
-//! `otterkeeper elect`: runs a command on one of several machines, and on another one if that fails. An
-//! election uses the same znodes as a lock, as in kazoo.
+//! `otterkeeper elect`: runs a command on one of several machines, and on another one if that
+//! fails. An election uses the same znodes as a lock, as in kazoo.
 
 use std::process::ExitCode;
 
@@ -10,7 +10,8 @@ use super::options::RecipeRemote;
 
 /// Join a leader election, and run a command while elected.
 ///
-/// Waits until this candidate is elected, then runs the command until it exits or leadership is lost (exit code 125).
+/// Waits until this candidate is elected, then runs the command until it exits or leadership is
+/// lost (exit code 125).
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]

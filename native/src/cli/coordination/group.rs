@@ -1,4 +1,5 @@
-//! `otterkeeper group`: shows the members of a group, and can join it. The znodes are those of kazoo's `Party`.
+//! `otterkeeper group`: shows the members of a group, and can join it. The znodes are those of
+//! kazoo's `Party`.
 
 use core::pin::pin;
 use std::ffi::OsString;

@@ -1,5 +1,5 @@
-//! `otterkeeper lock`: runs a command while it holds a lock, and stops the command if another client may hold
-//! the lock.
+//! `otterkeeper lock`: runs a command while it holds a lock, and stops the command if another
+//! client may hold the lock.
 
 use core::future::pending;
 use core::pin::pin;
@@ -27,8 +27,9 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
 
-/// Time that the servers have to confirm that a lock, an entry or an address is given up. Without their reply, that
-/// happens when the session ends. They have as long after `--wait` to show whether something is free.
+/// Time that the servers have to confirm that a lock, an entry or an address is given up. Without
+/// their reply, that happens when the session ends. They have as long after `--wait` to show
+/// whether something is free.
 pub(crate) const REPLY_TIME: Duration = Duration::from_secs(5);
 /// Time after which a command says that it waits.
 const SILENCE: Duration = Duration::from_secs(1);
@@ -40,8 +41,8 @@ pub(crate) struct Guarded {
     /// is in seconds. With 0, the lock is acquired only if it is free.
     #[arg(long, value_name = "TIME", value_parser = or_seconds)]
     wait: Option<Duration>,
-    /// If the session may have expired, print a warning instead of stopping the command. The command must then pass its
-    /// fencing token to every resource it modifies.
+    /// If the session may have expired, print a warning instead of stopping the command. The
+    /// command must then pass its fencing token to every resource it modifies.
     #[arg(long)]
     warn: bool,
     /// Let the servers delete the path once it is unused. Not for paths that kazoo shares.
@@ -49,7 +50,8 @@ pub(crate) struct Guarded {
     temporary: bool,
     #[command(flatten)]
     job: JobOptions,
-    /// Command to run, with its arguments. It receives the fencing token in the environment variable OTTERKEEPER_TOKEN.
+    /// Command to run, with its arguments. It receives the fencing token in the environment
+    /// variable OTTERKEEPER_TOKEN.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }

@@ -1,4 +1,5 @@
-//! `otterkeeper queue`: adds entries to a queue and takes them out. The znodes are those of kazoo's queue.
+//! `otterkeeper queue`: adds entries to a queue and takes them out. The znodes are those of kazoo's
+//! queue.
 
 mod list;
 mod retry;
@@ -58,13 +59,13 @@ enum QueueCommand {
     },
     /// Take the first entry and print it. Waits if the queue is empty.
     ///
-    /// If a command is given, it receives the entry on standard input, and the entry is deleted once
-    /// the command succeeds. If the command or this machine fails, another consumer takes the entry.
-    /// After SIGTERM or Ctrl-C, the entry returns to the queue, whatever the command's exit code. If
-    /// the claim on the entry may have been lost, the command is stopped.
+    /// If a command is given, it receives the entry on standard input, and the entry is deleted
+    /// once the command succeeds. If the command or this machine fails, another consumer takes the
+    /// entry. After SIGTERM or Ctrl-C, the entry returns to the queue, whatever the command's exit
+    /// code. If the claim on the entry may have been lost, the command is stopped.
     ///
-    /// Exits with the command's exit code, with 1 instead of 0 if the command was interrupted, or with
-    /// 125 if it was stopped because of a lost claim.
+    /// Exits with the command's exit code, with 1 instead of 0 if the command was interrupted, or
+    /// with 125 if it was stopped because of a lost claim.
     Take(take::Args),
     /// Move the entries that were set aside back into the queue, with their priorities.
     ///

@@ -1,5 +1,5 @@
-//! `otterkeeper service`: registers and finds the addresses of a service. The znodes are those of kazoo's
-//! `Party`.
+//! `otterkeeper service`: registers and finds the addresses of a service. The znodes are those of
+//! kazoo's `Party`.
 
 use core::pin::pin;
 use std::ffi::OsString;

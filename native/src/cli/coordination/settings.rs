@@ -1,5 +1,6 @@
-//! `otterkeeper settings`: a configuration of several keys that changes atomically. Readers never see a part
-//! of an update, and an update for a certain version fails if the configuration has another one.
+//! `otterkeeper settings`: a configuration of several keys that changes atomically. Readers never
+//! see a part of an update, and an update for a certain version fails if the configuration has
+//! another one.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -57,7 +58,8 @@ enum SettingsCommand {
         /// Remove this key. Can be repeated.
         #[arg(long, value_name = "KEY", value_parser = key)]
         remove: Vec<String>,
-        /// Read a key's value from a file, byte for byte. Use `-` for standard input. Can be repeated.
+        /// Read a key's value from a file, byte for byte. Use `-` for standard input. Can be
+        /// repeated.
         #[arg(long = "file", value_name = "KEY=FILE", value_parser = setting)]
         files: Vec<(String, String)>,
         /// Configuration name (under /config) or absolute path.

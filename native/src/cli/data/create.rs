@@ -1,4 +1,5 @@
-//! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until it is stopped.
+//! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until
+//! it is stopped.
 
 use std::env;
 
@@ -33,15 +34,15 @@ pub(crate) struct Args {
     /// Append a sequence number to the name. Each parent znode has its own counter.
     #[arg(short = 's', long)]
     sequential: bool,
-    /// Create an ephemeral znode. It is deleted when the session ends, so this command keeps running until Ctrl-C. In
-    /// the shell, it lasts as long as the shell's session.
+    /// Create an ephemeral znode. It is deleted when the session ends, so this command keeps
+    /// running until Ctrl-C. In the shell, it lasts as long as the shell's session.
     #[arg(short = 'e', long)]
     ephemeral: bool,
     /// Create a container znode. It is deleted once its last child is deleted.
     #[arg(short = 'c', long, conflicts_with_all = ["sequential", "ephemeral"])]
     container: bool,
-    /// Create a TTL znode. It is deleted once it has no children and has not been modified for this long, such as 10m.
-    /// A plain number is in milliseconds.
+    /// Create a TTL znode. It is deleted once it has no children and has not been modified for this
+    /// long, such as 10m. A plain number is in milliseconds.
     #[arg(short = 't', long, value_name = "TIME", conflicts_with_all = ["container", "ephemeral"], value_parser = ttl)]
     ttl: Option<u64>,
     #[command(flatten)]
@@ -51,8 +52,8 @@ pub(crate) struct Args {
     /// Data to store in the znode.
     #[arg(conflicts_with = "file")]
     data: Option<String>,
-    /// ACL of the znode, such as `world:anyone:r,auth::cdrwa`. By default it is OTTERKEEPER_ACL, or else
-    /// the parent's ACL plus all permissions for you.
+    /// ACL of the znode, such as `world:anyone:r,auth::cdrwa`. By default it is OTTERKEEPER_ACL, or
+    /// else the parent's ACL plus all permissions for you.
     #[arg(value_parser = list)]
     acl: Option<AclList>,
     /// Same as the ACL argument, for use with --file.
@@ -208,7 +209,8 @@ async fn create_parents(session: &Session<'_>, op: &Op) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Creates a znode, or replaces its data if it exists. Returns the operation that was made, with its reply.
+/// Creates a znode, or replaces its data if it exists. Returns the operation that was made, with
+/// its reply.
 async fn create_or_set(session: &Session<'_>, create: Op) -> Result<(Op, Reply), Failure> {
     let Op::Create { path, data, .. } = &create else {
         unreachable!("the caller makes no other operation")

@@ -18,8 +18,8 @@ use crate::cli::remote::Session;
 
 /// Edit a znode's data in a text editor.
 ///
-/// The result is saved only if no other client has changed the znode in the meantime. Uses $VISUAL or $EDITOR, and
-/// falls back to vi.
+/// The result is saved only if no other client has changed the znode in the meantime. Uses $VISUAL
+/// or $EDITOR, and falls back to vi.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[arg(value_parser = znode)]

@@ -1,4 +1,5 @@
-//! `explain`: shows the last change of a znode, or the end of a session, from the audit log of the server.
+//! `explain`: shows the last change of a znode, or the end of a session, from the audit log of the
+//! server.
 
 use core::time::Duration;
 use std::time::UNIX_EPOCH;

@@ -18,7 +18,8 @@ pub(crate) struct Args {
     /// Also print the znode's metadata (Stat).
     #[arg(short = 's', long)]
     stat: bool,
-    /// Wait for the list of children to change, print the event and exit. In the shell, set a one-time watch instead.
+    /// Wait for the list of children to change, print the event and exit. In the shell, set a
+    /// one-time watch instead.
     #[arg(short = 'w', long)]
     watch: bool,
     /// List the whole subtree, with full paths.

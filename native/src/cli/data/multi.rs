@@ -1,5 +1,5 @@
-//! `multi`: makes several changes in one transaction. Each change is a line such as on the command line:
-//! `create`, `set`, `delete`, `setAcl`, or `check [-v VERSION] PATH`.
+//! `multi`: makes several changes in one transaction. Each change is a line such as on the command
+//! line: `create`, `set`, `delete`, `setAcl`, or `check [-v VERSION] PATH`.
 
 use core::cell::RefCell;
 use std::io::{IsTerminal, Read};
@@ -26,14 +26,15 @@ use crate::cli::remote::{Session, first_failure};
 /// Apply several changes atomically, in one transaction.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// File with one change per line. If neither a file nor CHANGE is given, changes are read from standard input.
+    /// File with one change per line. If neither a file nor CHANGE is given, changes are read from
+    /// standard input.
     #[arg(short = 'f', long, value_name = "FILE", conflicts_with = "changes")]
     file: Option<PathBuf>,
     /// Check on the servers that the changes would succeed, without applying them.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// A quoted change, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or 'setAcl /e
-    /// auth::cdrwa'.
+    /// A quoted change, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or
+    /// 'setAcl /e auth::cdrwa'.
     #[arg(value_name = "CHANGE")]
     changes: Vec<String>,
     /// The lines with changes, and the operation of each.

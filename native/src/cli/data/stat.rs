@@ -9,8 +9,8 @@ use crate::cli::remote::{Freshness, Session};
 /// Print a znode's metadata (Stat).
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Wait for the next change, print the event and exit. In the shell, set a one-time watch instead. The znode need
-    /// not exist yet.
+    /// Wait for the next change, print the event and exit. In the shell, set a one-time watch
+    /// instead. The znode need not exist yet.
     #[arg(short = 'w', long)]
     watch: bool,
     #[command(flatten)]

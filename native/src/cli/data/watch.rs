@@ -1,6 +1,6 @@
-//! `otterkeeper watch`: prints the changes of a znode or of a whole subtree, by a persistent watch. After a
-//! lost connection or session, the client resumes the watch, and reports the changes in between or
-//! that some were missed.
+//! `otterkeeper watch`: prints the changes of a znode or of a whole subtree, by a persistent watch.
+//! After a lost connection or session, the client resumes the watch, and reports the changes in
+//! between or that some were missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -46,9 +46,10 @@ pub(crate) struct Args {
     /// Path of the znode, which need not exist yet.
     #[arg(value_parser = present_znode)]
     path: String,
-    /// Command to run after each change, instead of printing it. It receives the znode's data on standard input, and
-    /// the event in the environment variables OTTERKEEPER_EVENT, OTTERKEEPER_PATH and OTTERKEEPER_ZXID.
-    /// If changes may have been missed, it runs once with the event Overflow.
+    /// Command to run after each change, instead of printing it. It receives the znode's data on
+    /// standard input, and the event in the environment variables OTTERKEEPER_EVENT,
+    /// OTTERKEEPER_PATH and OTTERKEEPER_ZXID. If changes may have been missed, it runs once with
+    /// the event Overflow.
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }

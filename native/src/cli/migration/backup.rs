@@ -1,4 +1,5 @@
-//! `otterkeeper backup`: saves the whole state of a cluster as of one moment, and checks such a file.
+//! `otterkeeper backup`: saves the whole state of a cluster as of one moment, and checks such a
+//! file.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -19,14 +19,15 @@ use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Compare the data, ACLs and types of the znodes in two subtrees. The exit code is 1 if they differ.
+/// Compare the data, ACLs and types of the znodes in two subtrees. The exit code is 1 if they
+/// differ.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Root of a subtree.
     #[arg(value_parser = present_znode)]
     path: String,
-    /// What to compare it with: the root of another subtree (starting with a slash), a file written by
-    /// `export`, or `-` for standard input.
+    /// What to compare it with: the root of another subtree (starting with a slash), a file written
+    /// by `export`, or `-` for standard input.
     #[arg(value_name = "PATH|FILE")]
     other: String,
     /// `other`, if it is a file.

@@ -1,4 +1,5 @@
-//! `export`: saves a subtree as of one moment, for `import`. The server writes the lines (`api/http/v1/export.rs`).
+//! `export`: saves a subtree as of one moment, for `import`. The server writes the lines
+//! (`api/http/v1/export.rs`).
 
 use std::fs;
 use std::io::{self, Write};
@@ -42,10 +43,12 @@ pub(crate) struct Args {
     /// File to write. It must not exist yet. If omitted or -, the export goes to standard output.
     #[arg(short = 'o', long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Write everything as a data directory for ZooKeeper 3.5 or later. It must not already contain ZooKeeper data.
+    /// Write everything as a data directory for ZooKeeper 3.5 or later. It must not already contain
+    /// ZooKeeper data.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["output", "path"])]
     zookeeper: Option<PathBuf>,
-    /// Export TTL znodes, which ZooKeeper deletes unless every zoo.cfg has extendedTypesEnabled=true.
+    /// Export TTL znodes, which ZooKeeper deletes unless every zoo.cfg has
+    /// extendedTypesEnabled=true.
     #[arg(long, requires = "zookeeper")]
     allow_ttl: bool,
     #[arg(value_parser = present_znode, default_value = "/")]

@@ -1,5 +1,5 @@
-//! A file that `export` wrote, as `import` and `diff` read it: once to check it, and again for its znodes, so that it need
-//! not fit into memory.
+//! A file that `export` wrote, as `import` and `diff` read it: once to check it, and again for its
+//! znodes, so that it need not fit into memory.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek};
@@ -55,7 +55,8 @@ impl ExportFile {
         }
     }
 
-    /// Reads the whole file. With `unverified`, its end may be missing or not fit what stands before it.
+    /// Reads the whole file. With `unverified`, its end may be missing or not fit what stands
+    /// before it.
     pub(crate) fn check(&self, unverified: bool) -> Result<Contents, Failure> {
         let mut lines = self.texts()?;
         let head = match lines.next() {

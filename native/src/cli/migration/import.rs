@@ -1,9 +1,9 @@
-//! `import`: creates the znodes in a file of `export`, parents first, in atomic batches. Existing znodes stop
-//! the import unless `--overwrite` is given.
+//! `import`: creates the znodes in a file of `export`, parents first, in atomic batches. Existing
+//! znodes stop the import unless `--overwrite` is given.
 //!
-//! The import restores versions by writing the same values again, and sequence counters by creating and deleting
-//! children. Zxids, times and ephemeral znodes cannot be restored, which the final report says. A
-//! counter or a TTL that cannot be restored is a failure.
+//! The import restores versions by writing the same values again, and sequence counters by creating
+//! and deleting children. Zxids, times and ephemeral znodes cannot be restored, which the final
+//! report says. A counter or a TTL that cannot be restored is a failure.
 
 mod batch;
 mod catch_up;
@@ -33,8 +33,8 @@ pub(crate) struct Args {
     /// Path under which the znodes are created, instead of their original path.
     #[arg(long, value_name = "PATH", value_parser = znode)]
     to: Option<String>,
-    /// Replace the data and ACLs of existing znodes instead of stopping. Their type, such as persistent or
-    /// container, does not change.
+    /// Replace the data and ACLs of existing znodes instead of stopping. Their type, such as
+    /// persistent or container, does not change.
     #[arg(long)]
     overwrite: bool,
     /// Import the file even if it is truncated or was modified after the export.
@@ -158,7 +158,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 }
 
 impl Import {
-    /// Whether the znodes below `/zookeeper` of a whole tree stay out, because the tree becomes part of another one.
+    /// Whether the znodes below `/zookeeper` of a whole tree stay out, because the tree becomes
+    /// part of another one.
     fn leaves_system(&self) -> bool {
         self.contents.root == "/" && self.root != "/"
     }
@@ -169,7 +170,8 @@ impl Import {
         self.set_quotas(session, tally).await
     }
 
-    /// Creates the znodes, and replaces data and ACLs of existing ones. Each batch is one transaction.
+    /// Creates the znodes, and replaces data and ACLs of existing ones. Each batch is one
+    /// transaction.
     async fn create(&self, session: &Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
         let bar = progress(Some(self.contents.znodes), "znodes imported");
         let mut batch = Batch::default();

@@ -1,4 +1,5 @@
-//! `otterkeeper import-zookeeper`: makes the data directory of a new cluster from those of ZooKeeper's servers.
+//! `otterkeeper import-zookeeper`: makes the data directory of a new cluster from those of
+//! ZooKeeper's servers.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -17,19 +18,20 @@ use crate::cli::console::progress::progress;
 
 /// Create the data directory of a new single-member cluster from ZooKeeper's data directories.
 ///
-/// Znodes keep everything: data, Stat, ACLs, sequence counters, quotas. Clients that reconnect within their
-/// timeout keep their sessions and ephemeral znodes. Stop ZooKeeper first, or later writes will be missing.
+/// Znodes keep everything: data, Stat, ACLs, sequence counters, quotas. Clients that reconnect
+/// within their timeout keep their sessions and ephemeral znodes. Stop ZooKeeper first, or later
+/// writes will be missing.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Each server's dataDir from zoo.cfg, followed by its dataLogDir if it has one. The server with the newest
-    /// state is imported.
-    /// Defaults to the directories in --zoo-cfg.
+    /// Each server's dataDir from zoo.cfg, followed by its dataLogDir if it has one. The server
+    /// with the newest state is imported. Defaults to the directories in --zoo-cfg.
     #[arg(value_name = "DIR", required_unless_present = "zoo_cfg")]
     directories: Vec<PathBuf>,
     /// Only report what would be imported.
     #[arg(long)]
     check: bool,
-    /// Import even if acknowledged writes may be missing: logs are missing or corrupt, or too few servers are given.
+    /// Import even if acknowledged writes may be missing: logs are missing or corrupt, or too few
+    /// servers are given.
     #[arg(long)]
     allow_incomplete: bool,
     #[command(flatten)]

@@ -14,10 +14,10 @@ use crate::cli::console::terminal::print_error;
 
 /// Copy a running ZooKeeper, follow its changes, and take over from it without losing a write.
 ///
-/// The mirror joins ZooKeeper as a non-voting observer. The copy is a read-only cluster, which the servers in the peer list
-/// join. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the take-over: once every client port of every
-/// server has been seen open and now refuses connections, and nothing is missing, the copy becomes
-/// independent and serves all clients.
+/// The mirror joins ZooKeeper as a non-voting observer. The copy is a read-only cluster, which the
+/// servers in the peer list join. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts
+/// the take-over: once every client port of every server has been seen open and now refuses
+/// connections, and nothing is missing, the copy becomes independent and serves all clients.
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
@@ -27,10 +27,12 @@ pub(crate) struct Args {
     /// Take over as soon as ZooKeeper's client ports are closed.
     #[arg(long)]
     take_over: bool,
-    /// Client address of the ZooKeeper server with this ID, required unless it answers `conf`. Repeat for each of its ports.
+    /// Client address of the ZooKeeper server with this ID, required unless it answers `conf`.
+    /// Repeat for each of its ports.
     #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address, value_delimiter = ',')]
     client_address: Vec<(u64, String)>,
-    /// A ZooKeeper server that is permanently down, so that the take-over does not wait for its ports to refuse connections.
+    /// A ZooKeeper server that is permanently down, so that the take-over does not wait for its
+    /// ports to refuse connections.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     dead: Vec<u64>,
     /// Allow the take-over although ZooKeeper demands a login, or the tree has `sasl` ACLs, and a

@@ -17,8 +17,8 @@ use crate::cli::console::print::doneln;
 
 /// Create the data directory of a new single-member cluster from a backup.
 ///
-/// Run it on one machine only. Clients of the old cluster are told that their sessions have expired. Their
-/// ephemeral znodes remain for one session timeout.
+/// Run it on one machine only. Clients of the old cluster are told that their sessions have
+/// expired. Their ephemeral znodes remain for one session timeout.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Backup file, or `-` for standard input.

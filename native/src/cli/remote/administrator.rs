@@ -1,4 +1,5 @@
-//! The options of commands that read all of a cluster: its servers, and the proof that the user is an administrator.
+//! The options of commands that read all of a cluster: its servers, and the proof that the user is
+//! an administrator.
 
 use super::Servers;
 

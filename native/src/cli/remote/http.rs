@@ -34,7 +34,8 @@ pub(crate) async fn exchange(
     exchange_within(LIMIT, access, server, (method, path), &[]).await
 }
 
-/// As `exchange`, with another time limit and the credentials of these users, each as `USER:PASSWORD`.
+/// As `exchange`, with another time limit and the credentials of these users, each as
+/// `USER:PASSWORD`.
 pub(crate) async fn exchange_within(
     limit: Duration,
     access: &Access,

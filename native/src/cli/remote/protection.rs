@@ -8,8 +8,8 @@ use otterkeeper_server::settings::Settings;
 
 const HEADING: &str = "Security options";
 
-/// Options of all commands that talk to servers. On the machine of a server they have the same variables as its
-/// settings.
+/// Options of all commands that talk to servers. On the machine of a server they have the same
+/// variables as its settings.
 #[derive(clap::Args, Clone, Default, Debug)]
 pub(crate) struct Access {
     /// Connect with TLS, verifying servers against the system's trusted CAs.
@@ -36,7 +36,8 @@ pub(crate) struct Access {
         help_heading = HEADING
     )]
     tls_key: Option<PathBuf>,
-    /// Admin token configured on the servers: either the token itself, or @FILE to read it from a file.
+    /// Admin token configured on the servers: either the token itself, or @FILE to read it from a
+    /// file.
     #[arg(
         long,
         env = "OTTERKEEPER_ADMIN_TOKEN",

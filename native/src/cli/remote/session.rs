@@ -199,8 +199,8 @@ impl<'a> Session<'a> {
         self.remote.reads_old.get()
     }
 
-    /// Reads a znode linearizably without printing, or from a server without a leader as it is there. Returns the zxid
-    /// of the reply too.
+    /// Reads a znode linearizably without printing, or from a server without a leader as it is
+    /// there. Returns the zxid of the reply too.
     pub(crate) async fn latest(
         &self,
         kind: ReadKind,
@@ -294,8 +294,8 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Sends a write, and prints the reply if the output is JSON. An error names the path that caused it,
-    /// which may be the parent's.
+    /// Sends a write, and prints the reply if the output is JSON. An error names the path that
+    /// caused it, which may be the parent's.
     pub(crate) async fn change(&mut self, op: Op) -> Result<Response, Failure> {
         let reply = self.client.call(Request::Write(op.clone())).await?;
         self.changed(&op, &reply)

@@ -1,5 +1,5 @@
-//! Reads lines from a terminal or a pipe on a thread of its own, because reading blocks. The shell looks up
-//! the completions of paths.
+//! Reads lines from a terminal or a pipe on a thread of its own, because reading blocks. The shell
+//! looks up the completions of paths.
 
 use core::time::Duration;
 use std::env;

@@ -1,4 +1,5 @@
-//! Commands that have a session of their own. The shell runs them as further processes of this program.
+//! Commands that have a session of their own. The shell runs them as further processes of this
+//! program.
 
 use std::io::{self, IsTerminal};
 use std::process::Stdio;

@@ -1,7 +1,7 @@
-//! `otterkeeper bench`: a load generator for servers that speak ZooKeeper's protocol. Each connection keeps a
-//! number of requests outstanding and sends a new one for each reply. Further measurements are the gap in writes when a
-//! server fails, the number of durable writes that the disk makes in a second, and the same load on servers that do the
-//! least there is to do.
+//! `otterkeeper bench`: a load generator for servers that speak ZooKeeper's protocol. Each
+//! connection keeps a number of requests outstanding and sends a new one for each reply. Further
+//! measurements are the gap in writes when a server fails, the number of durable writes that the
+//! disk makes in a second, and the same load on servers that do the least there is to do.
 //!
 //! It shares no code with the server, so that a mistake in one of them does not hide in both.
 
@@ -47,7 +47,8 @@ use crate::cli::remote::{Auth, auth};
 /// Benchmark one or more servers of a cluster over the ZooKeeper protocol.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// ZooKeeper client addresses of the servers. Connections are distributed across them in this order.
+    /// ZooKeeper client addresses of the servers. Connections are distributed across them in this
+    /// order.
     #[arg(
         long = "zk",
         value_name = "HOST:PORT,...",
@@ -133,12 +134,12 @@ pub(crate) struct Args {
     /// Measure the rate of durable 512-byte writes to a file in this directory.
     #[arg(long, value_name = "DIRECTORY")]
     fsync_probe: Option<PathBuf>,
-    /// Measure this machine instead of a server: run the same load on three minimal servers that only parse, sync to this
-    /// directory, replicate and reply.
+    /// Measure this machine instead of a server: run the same load on three minimal servers that
+    /// only parse, sync to this directory, replicate and reply.
     #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["servers", "server_pid", "failover", "fsync_probe"])]
     floor: Option<PathBuf>,
-    /// Measure how long all connections take to resume their sessions at once over TLS. The file contains the certificate
-    /// authority that signed the servers' certificates.
+    /// Measure how long all connections take to resume their sessions at once over TLS. The file
+    /// contains the certificate authority that signed the servers' certificates.
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe", "reads", "window", "churn", "rate"])]
     #[arg(conflicts_with_all = ["paths", "auth", "tls_ca", "traffic"])]

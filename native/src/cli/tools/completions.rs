@@ -1,5 +1,5 @@
-//! Completion for shells. What a shell loads is short: for each word it asks this program, which knows the commands by
-//! their own description, and the znodes from the cluster.
+//! Completion for shells. What a shell loads is short: for each word it asks this program, which
+//! knows the commands by their own description, and the znodes from the cluster.
 
 use core::time::Duration;
 use std::ffi::OsStr;
@@ -40,8 +40,9 @@ const PLACES: [(&str, &str); 7] = [
 
 /// Print a shell completion script for commands, options and znode paths.
 ///
-/// For bash, add `source <(otterkeeper completions bash)` to ~/.bashrc. For zsh, add the same line with `zsh` to ~/.zshrc, after
-/// `compinit`. For fish, write the output to ~/.config/fish/completions/otterkeeper.fish.
+/// For bash, add `source <(otterkeeper completions bash)` to ~/.bashrc. For zsh, add the same line
+/// with `zsh` to ~/.zshrc, after `compinit`. For fish, write the output to
+/// ~/.config/fish/completions/otterkeeper.fish.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[arg(value_parser = ["bash", "zsh", "fish"])]
@@ -71,7 +72,8 @@ pub(crate) fn answer(commands: fn() -> Command) {
     CompleteEnv::with_factory(factory).var(VARIABLE).complete();
 }
 
-/// Has the arguments that name znodes completed from the cluster. `place` is where the names of recipes lie.
+/// Has the arguments that name znodes completed from the cluster. `place` is where the names of
+/// recipes lie.
 fn with_znodes(command: Command, place: &'static str) -> Command {
     let own = PLACES.iter().find(|(name, _)| *name == command.get_name());
     let place = own.map_or(place, |(_, place)| place);

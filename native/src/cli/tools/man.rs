@@ -1,4 +1,5 @@
-//! `otterkeeper man`: writes the manual pages, from the same description of the commands as `--help`.
+//! `otterkeeper man`: writes the manual pages, from the same description of the commands as
+//! `--help`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,5 +1,6 @@
-//! `otterkeeper replay`: runs a recorded trace again and compares digests. It also runs scripts, which the
-//! playground exports and failing seeds are reduced to, and can export such a run in other formats.
+//! `otterkeeper replay`: runs a recorded trace again and compares digests. It also runs scripts,
+//! which the playground exports and failing seeds are reduced to, and can export such a run in
+//! other formats.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

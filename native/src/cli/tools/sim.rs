@@ -1,5 +1,5 @@
-//! `otterkeeper sim`: runs whole clusters in virtual time, one for each seed, under faults, and checks the
-//! invariants after each event. The last line of output is JSON.
+//! `otterkeeper sim`: runs whole clusters in virtual time, one for each seed, under faults, and
+//! checks the invariants after each event. The last line of output is JSON.
 
 mod find;
 mod regions;
@@ -26,7 +26,8 @@ use crate::cli::console::print::{errln, outln};
 use crate::cli::console::progress::styled_progress;
 use crate::cli::console::terminal::print_error;
 
-/// Run simulated clusters in virtual time, with random faults derived from seeds, and check invariants.
+/// Run simulated clusters in virtual time, with random faults derived from seeds, and check
+/// invariants.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Number of seeds.
@@ -38,17 +39,19 @@ pub(crate) struct Args {
     /// Number of members. If omitted, each seed picks from 1 to 7.
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: Option<u8>,
-    /// Fault profile. With mixed, each seed picks its own kinds of faults. With regions, measure the latency of three
-    /// members in three regions instead.
+    /// Fault profile. With mixed, each seed picks its own kinds of faults. With regions, measure
+    /// the latency of three members in three regions instead.
     #[arg(long, default_value = "mixed", value_parser = profiles())]
     profile: String,
     /// Number of seeds to run in parallel. Defaults to one per CPU.
     #[arg(long)]
     threads: Option<NonZero<usize>>,
-    /// Write a trace of the first failing run, or of the only run, to this file, for `otterkeeper replay`.
+    /// Write a trace of the first failing run, or of the only run, to this file, for
+    /// `otterkeeper replay`.
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
-    /// Write a script of the first failing run to this file, reduced to the faults needed to reproduce it.
+    /// Write a script of the first failing run to this file, reduced to the faults needed to
+    /// reproduce it.
     #[arg(long, value_name = "FILE")]
     shrink: Option<PathBuf>,
     /// Search for a run in which this happens, and minimize it. --shrink specifies the file for its

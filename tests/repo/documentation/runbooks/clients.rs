@@ -1,4 +1,5 @@
-//! The clients that keep running while an operator works: a writer, the holder of a lock, and its rival.
+//! The clients that keep running while an operator works: a writer, the holder of a lock, and its
+//! rival.
 
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use core::time::Duration;
@@ -102,7 +103,8 @@ impl Clients {
         assert!(first.load(SeqCst) < token);
     }
 
-    /// Demands that writes go on and that the lock never had two holders, and reads all writes back.
+    /// Demands that writes go on and that the lock never had two holders, and reads all writes
+    /// back.
     #[track_caller]
     pub(super) fn finish(self, machines: &Machines) -> Outcome {
         self.wait_for_writes();

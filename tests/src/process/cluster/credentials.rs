@@ -1,4 +1,5 @@
-//! What protected servers and their clients show each other, for tests: certificates and secrets, in a directory of their own.
+//! What protected servers and their clients show each other, for tests: certificates and secrets,
+//! in a directory of their own.
 
 use std::fs;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! The actions of a stream's clients, in a form that suits both servers: where a request names a zxid or a
-//! session, each server gets its own.
+//! The actions of a stream's clients, in a form that suits both servers: where a request names a
+//! zxid or a session, each server gets its own.
 
 use core::fmt;
 
@@ -59,15 +59,16 @@ pub(super) enum Piece {
         user: &'static str,
         password: &'static str,
     },
-    /// Members as this kind of server reaches them: `@3` stands for the address of the third, `%3` for its
-    /// client address.
+    /// Members as this kind of server reaches them: `@3` stands for the address of the third, `%3`
+    /// for its client address.
     Members(String),
     /// The version of the configuration that this server named last.
     Version,
 }
 
 impl Action {
-    /// Whether other connections may get an event from this action, or this connection may be closed.
+    /// Whether other connections may get an event from this action, or this connection may be
+    /// closed.
     pub(super) fn may_echo(&self) -> bool {
         match self {
             Self::Ask { op, .. } => !matches!(
@@ -92,7 +93,8 @@ impl Action {
         matches!(self, Self::Ask { op: op::CLOSE, .. } | Self::Until { .. })
     }
 
-    /// Whether the action reads or watches the empty path, or watches a path that no znode can have.
+    /// Whether the action reads or watches the empty path, or watches a path that no znode can
+    /// have.
     pub(super) fn names_no_path(&self) -> bool {
         let Self::Ask { op, body, .. } = self else {
             return false;

@@ -1,5 +1,5 @@
-//! Compares what two servers said, part by part. Zxids and session ids count as equal if they have always
-//! stood for each other. The list of intended differences is here too.
+//! Compares what two servers said, part by part. Zxids and session ids count as equal if they have
+//! always stood for each other. The list of intended differences is here too.
 
 use std::collections::BTreeMap;
 
@@ -100,7 +100,8 @@ const THIEF: usize = 8;
 pub(super) struct Pairing {
     zxids: Names,
     sessions: Names,
-    /// Connections that Otterkeeper has closed and ZooKeeper has not yet, because their session has moved.
+    /// Connections that Otterkeeper has closed and ZooKeeper has not yet, because their session has
+    /// moved.
     moved: [bool; SLOTS],
 }
 
@@ -171,8 +172,8 @@ impl Pairing {
         meant.map_or(Verdict::Same, Verdict::Meant)
     }
 
-    /// Whether one side only closes the old connection of a session that another connection has taken over,
-    /// or was refused.
+    /// Whether one side only closes the old connection of a session that another connection has
+    /// taken over, or was refused.
     fn old_connection(&mut self, pair: &Pair<'_>) -> Option<Verdict> {
         let moved = &mut self.moved[pair.slot];
         match (pair.zookeeper, pair.ours) {
@@ -222,7 +223,8 @@ impl Pairing {
             return Verdict::Different("another shape".into());
         }
         let mut meant = None;
-        // Parts with a certain partner are compared first, because the header's zxid is judged by them.
+        // Parts with a certain partner are compared first, because the header's zxid is judged by
+        // them.
         let (applied, certain): (Vec<_>, Vec<_>) = theirs
             .parts
             .iter()
@@ -277,8 +279,8 @@ impl Pairing {
     }
 }
 
-/// Sorts the events of one transaction by path, as far as they concern different znodes. Returns whether the
-/// order changed.
+/// Sorts the events of one transaction by path, as far as they concern different znodes. Returns
+/// whether the order changed.
 fn sort_events(received: &mut [Received]) -> bool {
     let path = |received: &Received| match received {
         Received::Answer(answer) if answer.is_event() => {

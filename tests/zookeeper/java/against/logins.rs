@@ -1,5 +1,5 @@
-//! ZooKeeper's Java client logs in at ZooKeeper and at Otterkeeper, both started from the same files, and gets the same
-//! identities.
+//! ZooKeeper's Java client logs in at ZooKeeper and at Otterkeeper, both started from the same
+//! files, and gets the same identities.
 
 use std::process::Command;
 
@@ -16,7 +16,8 @@ fn java(flags: &str) -> Command {
     java
 }
 
-/// The identities for each of the logins that `WhoAmI.java` takes, after checking that both servers give the same.
+/// The identities for each of the logins that `WhoAmI.java` takes, after checking that both servers
+/// give the same.
 #[track_caller]
 fn identities(lines: &str, jaas: &str, flags: &str, logins: &[&str]) -> Vec<String> {
     // Without this provider, ZooKeeper's `whoAmI` leaves the names out.

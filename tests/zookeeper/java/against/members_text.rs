@@ -1,5 +1,5 @@
-//! ZooKeeper's own classes read the members from `/zookeeper/config`. Some of its clients end their program if they
-//! cannot, and some connect to the addresses that they find there.
+//! ZooKeeper's own classes read the members from `/zookeeper/config`. Some of its clients end their
+//! program if they cannot, and some connect to the addresses that they find there.
 
 use otterkeeper_tests::process::Cluster;
 

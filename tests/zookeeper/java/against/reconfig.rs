@@ -1,8 +1,10 @@
-//! Changes the members of two ensembles, one change after the other, because each takes its time. One member
-//! becomes an observer and a participant again, leaves, and comes back; both ensembles are whole at the end.
+//! Changes the members of two ensembles, one change after the other, because each takes its time.
+//! One member becomes an observer and a participant again, leaves, and comes back; both ensembles
+//! are whole at the end.
 //!
-//! Two cases are left out: two members at one address, which ZooKeeper accepts and Otterkeeper refuses (-8),
-//! and a change while another is under way, because this test has one request under way at a time.
+//! Two cases are left out: two members at one address, which ZooKeeper accepts and Otterkeeper
+//! refuses (-8), and a change while another is under way, because this test has one request under
+//! way at a time.
 
 use otterkeeper_rig::wire::Jute;
 use otterkeeper_tests::process::{Cluster, http, wait_until, word};
@@ -58,7 +60,8 @@ impl Run {
             // After a difference the remaining actions are still compared.
             self.step(&mut sides, &action, SEED, &mut history);
         }
-        // The member comes back. Otterkeeper knows members by their disks, so the member gets a new one.
+        // The member comes back. Otterkeeper knows members by their disks, so the member gets a new
+        // one.
         come_back(&mut ours, own);
         let back = Change {
             joining: Some(format!("server.{number}=@{number}:participant;%{number}")),
@@ -166,8 +169,8 @@ fn changes(stream: &mut Stream, own: usize) -> Vec<Action> {
     );
     actions.push(replaces(new_members).asked(stream, long(ANY)));
 
-    // Valid changes: the present members, all members anew, both forms at once, no member leaves, an
-    // observer, and a participant again.
+    // Valid changes: the present members, all members anew, both forms at once, no member leaves,
+    // an observer, and a participant again.
     let both = Change {
         leaving: Some("2".into()),
         ..replaces(everything.clone())

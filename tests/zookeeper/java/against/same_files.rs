@@ -1,6 +1,8 @@
-//! Starts ZooKeeper and Otterkeeper in turn from the same files, and compares where they listen and who gets in.
+//! Starts ZooKeeper and Otterkeeper in turn from the same files, and compares where they listen and
+//! who gets in.
 //!
-//! The jars have no Jetty, so ZooKeeper's AdminServer and Prometheus provider cannot run, and are off on both sides.
+//! The jars have no Jetty, so ZooKeeper's AdminServer and Prometheus provider cannot run, and are
+//! off on both sides.
 
 use core::net::SocketAddr;
 use std::process::Command;
@@ -49,7 +51,8 @@ fn listeners(site: &Site, process: &Process) -> Vec<SocketAddr> {
     table.lines().filter_map(listener).collect()
 }
 
-/// Runs one server for each text. The doors are those of the first, and the first door must answer `srvr`.
+/// Runs one server for each text. The doors are those of the first, and the first door must answer
+/// `srvr`.
 #[track_caller]
 fn compare(site: &Site, files: &[&str], doors: &[Door]) {
     let run = |name: &str, start: fn(&Site, usize) -> Process| {
@@ -73,7 +76,8 @@ fn compare(site: &Site, files: &[&str], doors: &[Door]) {
     let theirs = run("ZooKeeper", zookeeper);
     let mut ours = run("Otterkeeper", Site::start);
     println!("ZooKeeper listens at {theirs:?}, Otterkeeper at {ours:?}");
-    // Only ZooKeeper's leader opens the first port of `server.N`. The second has the same host, and is always open.
+    // Only ZooKeeper's leader opens the first port of `server.N`. The second has the same host, and
+    // is always open.
     let (quorum, election) = (site.ports[2], site.ports[4]);
     ours.iter_mut()
         .filter(|own| own.port() == quorum)

@@ -138,7 +138,8 @@ impl Side {
         }
     }
 
-    /// Reads a znode until it is gone. Like those of barriers, the replies are left out of the comparison.
+    /// Reads a znode until it is gone. Like those of barriers, the replies are left out of the
+    /// comparison.
     fn wait_until_gone(&mut self, path: &[u8], by: usize) {
         const NO_NODE: i32 = -101;
         let exists = Jute::default().int(BARRIER).int(op::EXISTS).text(path);
@@ -172,7 +173,8 @@ impl Side {
         }
     }
 
-    /// The replies and events of each connection since the last call. Replies to barriers are left out.
+    /// The replies and events of each connection since the last call. Replies to barriers are left
+    /// out.
     pub(super) fn take_received(&mut self) -> [Vec<Received>; SLOTS] {
         core::array::from_fn(|slot| {
             let mut received = core::mem::take(&mut self.slots[slot].received);

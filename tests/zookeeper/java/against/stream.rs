@@ -1,11 +1,11 @@
-//! Draws the actions of a stream from its seed: every operation of ZooKeeper's clients, on few paths, so that
-//! they meet; and now and then requests that no client should send.
+//! Draws the actions of a stream from its seed: every operation of ZooKeeper's clients, on few
+//! paths, so that they meet; and now and then requests that no client should send.
 //!
-//! Some requests are left out, because they harm ZooKeeper 3.9.5 or make it differ every time. Writes that
-//! end early and unreadable multis wedge an ensemble, so only a standalone server gets them. ZooKeeper lets
-//! clients send createSession (-10) and deleteContainer (20), which Otterkeeper treats as unknown operations.
-//! createTTL with flags that are no TTL mode and without a time ends the server for good, and has a server of
-//! its own in `deadly`.
+//! Some requests are left out, because they harm ZooKeeper 3.9.5 or make it differ every time.
+//! Writes that end early and unreadable multis wedge an ensemble, so only a standalone server gets
+//! them. ZooKeeper lets clients send createSession (-10) and deleteContainer (20), which
+//! Otterkeeper treats as unknown operations. createTTL with flags that are no TTL mode and without
+//! a time ends the server for good, and has a server of its own in `deadly`.
 
 mod moves;
 
@@ -70,8 +70,8 @@ impl Stream {
         actions
     }
 
-    /// The last actions of every stream. They close all sessions, so that none expires during the next
-    /// stream.
+    /// The last actions of every stream. They close all sessions, so that none expires during the
+    /// next stream.
     pub(super) fn end(&mut self, side: &Side) -> Vec<Action> {
         let mut actions = Vec::new();
         for slot in (0..SLOTS).filter(|&slot| side.has_session(slot)) {
@@ -152,7 +152,8 @@ impl Stream {
         first
     }
 
-    /// A session that expires, an empty container, or a znode whose time to live ends, with a watch on it.
+    /// A session that expires, an empty container, or a znode whose time to live ends, with a watch
+    /// on it.
     fn expirable(&mut self, slot: usize, side: &Side) -> Action {
         let others = (0..SLOTS).filter(|&other| other != slot && side.is_open(other));
         let others: Vec<usize> = others.collect();
@@ -196,7 +197,8 @@ impl Stream {
                 self.ask(slot, op::DELETE, name(&child).int(-1))
             }
             _ => {
-                // The znode lives long enough to be watched; the last action only waits for its end.
+                // The znode lives long enough to be watched; the last action only waits for its
+                // end.
                 let ttl = 1_500;
                 actions.push(self.ask(slot, op::CREATE_TTL, create(&path, 5).long(ttl)));
                 self.ask(slot, op::PING, Jute::default())
@@ -262,8 +264,8 @@ impl Stream {
 
     fn connect(&mut self, slot: usize, side: &Side) -> Action {
         let mut hello = self.fresh();
-        // No session may be left to expire during another action: it would expire at another moment on each
-        // side.
+        // No session may be left to expire during another action: it would expire at another moment
+        // on each side.
         hello.of = side.has_session(slot).then_some(slot);
         hello.wrong_password = hello.of.is_some() && self.rng.chance(50);
         hello.ahead = self.rng.chance(30);
@@ -504,7 +506,8 @@ impl Stream {
             self.pick(&[5, 5, 5, 5, 5, 5, 6, 6, 6, 6, 0, 1, 2, 3, 4, 7, -1])
         };
         let ttl = self.pick(&[1_000_000, 0xff_ffff_ffff, 3_600_000, 0, -1, 0x100_0000_0000]);
-        // A time is always given with flags that are no TTL mode: without one the request ends ZooKeeper.
+        // A time is always given with flags that are no TTL mode: without one the request ends
+        // ZooKeeper.
         let ttl = if 4 < flags { ttl } else { ttl.max(0) };
         self.create_with(flags).long(ttl)
     }

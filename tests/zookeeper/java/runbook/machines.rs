@@ -110,7 +110,8 @@ impl Machines {
         machines
     }
 
-    /// Gives a machine the `zoo.cfg` of an old one. It names the client address, because all share one network stack.
+    /// Gives a machine the `zoo.cfg` of an old one. It names the client address, because all share
+    /// one network stack.
     fn install(&self, machine: Machine, of: Machine, site: &Site) {
         let (host, [plain, dialled]) = (host(of), self.ports);
         let mut text = format!(
@@ -144,7 +145,8 @@ impl Machines {
         }
     }
 
-    /// What clients are given: the old machines, and the new ones if a firewall is going to close those.
+    /// What clients are given: the old machines, and the new ones if a firewall is going to close
+    /// those.
     pub(super) fn connect_string(&self) -> String {
         let mut all = Vec::from(OLD.map(|machine| self.at(machine, self.ports[1])));
         if !self.doors.is_empty() {

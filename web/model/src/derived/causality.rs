@@ -1,6 +1,6 @@
-//! The causes and effects of a message, or of the present state of a node. One event can have caused another
-//! if it came before it at the same node or client, or if a message went from the one to the other (Lamport's
-//! "happened before").
+//! The causes and effects of a message, or of the present state of a node. One event can have
+//! caused another if it came before it at the same node or client, or if a message went from the
+//! one to the other (Lamport's "happened before").
 
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::sim::{End, EventDetail, FlightId, SimEvent};
@@ -47,7 +47,8 @@ impl Lens {
                 }
             }
         }
-        // Traces are in the order of their ends, so one pass finds all causes, and another one all effects.
+        // Traces are in the order of their ends, so one pass finds all causes, and another one all
+        // effects.
         for trace in traces.iter().rev() {
             if has_arrived(trace) && trace.ended <= lens.at(trace.to).0 {
                 let (before, _) = lens.end(trace.from);

@@ -1,4 +1,5 @@
-//! The contents and the geometry of the space-time diagram, before it is drawn. Time runs to the right.
+//! The contents and the geometry of the space-time diagram, before it is drawn. Time runs to the
+//! right.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;

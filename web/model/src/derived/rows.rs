@@ -1,5 +1,5 @@
-//! The rows of the znode table: a page of the tree, or the paths that fit a search. Changes are found by the
-//! zxids of the znodes.
+//! The rows of the znode table: a page of the tree, or the paths that fit a search. Changes are
+//! found by the zxids of the znodes.
 
 use core::cmp::Ordering;
 
@@ -9,8 +9,8 @@ use otterkeeper_sim::service::tree::{Tree, Znode};
 pub const SHOWN: usize = 100;
 const SEQUENCE_DIGITS: usize = 10;
 
-/// The rows of a page, the place of the first one, and how many rows there are. The tree is listed depth
-/// first. With a search, only paths that fit it are listed; a star stands for any text.
+/// The rows of a page, the place of the first one, and how many rows there are. The tree is listed
+/// depth first. With a search, only paths that fit it are listed; a star stands for any text.
 pub fn page<'a>(tree: &'a Tree, sought: &str, from: usize) -> (Vec<Znode<'a>>, usize, usize) {
     let mut rows = Vec::new();
     if !sought.is_empty() {
@@ -66,8 +66,8 @@ pub fn place(tree: &Tree, path: &str) -> usize {
         .count()
 }
 
-/// The paths that differ between two states of a tree, with a plus for new znodes and a minus for deleted
-/// ones.
+/// The paths that differ between two states of a tree, with a plus for new znodes and a minus for
+/// deleted ones.
 pub fn changed(old: &Tree, new: &Tree) -> Vec<String> {
     let (mut olds, mut news) = (old.iter().peekable(), new.iter().peekable());
     let mut changed = Vec::new();
@@ -223,8 +223,8 @@ mod tests {
             let found = since(&new, zxid, shown);
             found.iter().map(|znode| znode.path().to_owned()).collect()
         };
-        // The deleted znode is found through its parent. The root has one child more, which is found by
-        // itself.
+        // The deleted znode is found through its parent. The root has one child more, which is
+        // found by itself.
         assert_eq!(paths(&[], zxid), ["/a", "/c", "/a/d"]);
         let (rows, ..) = page(&new, "/c", 0);
         assert_eq!(paths(&rows, zxid), ["/a", "/a/d"]);

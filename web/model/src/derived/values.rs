@@ -30,7 +30,8 @@ pub const VALUES: [&str; 16] = [
 /// The values that are hidden at first, by their bits.
 pub const RARE: u32 = 0b1111_1100_0000_0000;
 
-/// Whether the value is equal on all nodes of a healthy cluster, so that a difference is worth a mark.
+/// Whether the value is equal on all nodes of a healthy cluster, so that a difference is worth a
+/// mark.
 pub fn is_common(key: &str) -> bool {
     VALUES[1..8].contains(&key)
 }

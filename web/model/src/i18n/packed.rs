@@ -1,4 +1,5 @@
-//! The texts as `web/model/texts.rs` packs them: the sorted keys, the English texts and the Korean texts, one per line.
+//! The texts as `web/model/texts.rs` packs them: the sorted keys, the English texts and the Korean
+//! texts, one per line.
 
 /// Compiled into the module.
 #[cfg(not(feature = "draft"))]

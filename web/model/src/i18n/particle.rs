@@ -1,5 +1,5 @@
-//! Korean particles have forms that depend on the sound before them. Texts write both forms after an
-//! argument, and this module chooses one. The forms are in `www/i18n/ko.particles`.
+//! Korean particles have forms that depend on the sound before them. Texts write both forms after
+//! an argument, and this module chooses one. The forms are in `www/i18n/ko.particles`.
 
 const PARTICLES: &str = include_str!("../../../../www/i18n/ko.particles");
 

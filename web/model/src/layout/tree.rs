@@ -1,5 +1,6 @@
-//! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond it. A wide frame
-//! has the tree spread out above a row of clients, a tall one an outline beside a column.
+//! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients
+//! wait beyond it. A wide frame has the tree spread out above a row of clients, a tall one an
+//! outline beside a column.
 
 use otterkeeper_sim::service::tree::{Tree, Znode};
 

@@ -46,7 +46,8 @@ pub struct Chart {
 }
 
 impl Chart {
-    /// Lines the series up at their ends: all were requested together, whatever the members' clocks say.
+    /// Lines the series up at their ends: all were requested together, whatever the members' clocks
+    /// say.
     fn new(mut series: Vec<Series>, until_ms: u64, every_ms: u64) -> Self {
         let lengths = series.iter().map(|(_, values)| values.len());
         let len = lengths.fold(2, usize::max);
@@ -76,8 +77,8 @@ impl Chart {
         self.until_ms.saturating_sub(age)
     }
 
-    /// Two SVG paths in a box of 100 by 100: the line of a series, with a gap where nothing was measured, and a dot for
-    /// each value between two gaps.
+    /// Two SVG paths in a box of 100 by 100: the line of a series, with a gap where nothing was
+    /// measured, and a dot for each value between two gaps.
     pub fn paths(&self, values: &[Option<f64>]) -> [String; 2] {
         let (mut line, mut dots) = (String::new(), String::new());
         let is_known = |place: usize| values.get(place).is_some_and(Option::is_some);

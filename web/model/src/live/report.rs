@@ -1,4 +1,5 @@
-//! The real cluster as its members report it. Nothing here is guessed: what no member says stays unknown.
+//! The real cluster as its members report it. Nothing here is guessed: what no member says stays
+//! unknown.
 
 use otterkeeper_api::names::{self, MemberRole, Reason, Stream};
 use otterkeeper_api::status::Lifecycle;

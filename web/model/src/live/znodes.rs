@@ -1,4 +1,5 @@
-//! The znode browser: the tree, the search, the chosen znode and the open dialog. Persistent watches keep them current.
+//! The znode browser: the tree, the search, the chosen znode and the open dialog. Persistent
+//! watches keep them current.
 
 pub(super) mod ask;
 pub(super) mod chosen;
@@ -124,7 +125,8 @@ impl Znodes {
     pub fn save(&mut self) -> Option<Ask> {
         let editor = self.chosen.editor().filter(|editor| editor.is_changed())?;
         let data = editor.draft.clone().filter(|_| !self.is_busy)?;
-        // A znode that was deleted and created again can have the same version, so the server would not notice.
+        // A znode that was deleted and created again can have the same version, so the server would
+        // not notice.
         if editor.stored.stat.czxid != editor.base.stat.czxid {
             self.outcome = Some(Err(Refusal::Error(Error::BadVersion)));
             return None;
@@ -300,7 +302,8 @@ impl Znodes {
         asks
     }
 
-    /// Brings the watches in line with what is shown. They must precede the reads, so that no change falls in between.
+    /// Brings the watches in line with what is shown. They must precede the reads, so that no
+    /// change falls in between.
     pub fn watch(&mut self) -> Vec<Ask> {
         let chosen = self.is_valid().then_some(&self.chosen.path);
         let wanted: BTreeSet<String> = self.tree.opened().chain(chosen).cloned().collect();
@@ -320,7 +323,8 @@ impl Znodes {
         asks
     }
 
-    /// Reads again what has changed, and another part of the tree. Called with each report of the cluster.
+    /// Reads again what has changed, and another part of the tree. Called with each report of the
+    /// cluster.
     pub fn refresh(&mut self) -> Vec<Ask> {
         // Requests would only pile up until the session is back.
         if self.outage.is_some() {
@@ -343,7 +347,8 @@ impl Znodes {
         self.watchers_due = Some(0);
     }
 
-    /// Whether to request the watchers and the owner's address now. Called with each report of the cluster.
+    /// Whether to request the watchers and the owner's address now. Called with each report of the
+    /// cluster.
     pub fn wants_clients(&mut self) -> bool {
         let is_read = self.chosen.editor.is_some() || self.chosen.error.is_some();
         let Some(due) = self.watchers_due.filter(|_| is_read && self.is_valid()) else {

@@ -1,4 +1,5 @@
-//! The shapes of messages. One table serves moving messages, those that wait at a node, and the legend.
+//! The shapes of messages. One table serves moving messages, those that wait at a node, and the
+//! legend.
 
 use otterkeeper_sim::raft::message::Message as Raft;
 use otterkeeper_sim::sim::PacketBody;

@@ -1,4 +1,5 @@
-//! Reading a run from a file: the page's own format, or a script that names the event of each moment.
+//! Reading a run from a file: the page's own format, or a script that names the event of each
+//! moment.
 
 use std::borrow::Cow;
 
@@ -57,7 +58,8 @@ impl SharedRun {
     }
 }
 
-/// The text in these bytes, as editors save it: in UTF-8 with or without a byte-order mark, or in UTF-16.
+/// The text in these bytes, as editors save it: in UTF-8 with or without a byte-order mark, or in
+/// UTF-16.
 fn text_of(bytes: &[u8]) -> Option<Cow<'_, str>> {
     let (units, rest) = match bytes {
         [0xFF, 0xFE, rest @ ..] => (u16::from_le_bytes as fn([u8; 2]) -> u16, rest),

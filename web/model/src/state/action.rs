@@ -1,5 +1,5 @@
-//! What a visitor can do, by subject. Each subject is an enum of its own, and the model handles it in one
-//! match without a wildcard: a variant that is not handled does not compile.
+//! What a visitor can do, by subject. Each subject is an enum of its own, and the model handles it
+//! in one match without a wildcard: a variant that is not handled does not compile.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
@@ -167,8 +167,8 @@ pub enum Timeline {
         nodes: u8,
         seed: u64,
     },
-    /// Starts a run of a cluster with these settings, as links have them, and carries out a line of a script once there is a
-    /// leader.
+    /// Starts a run of a cluster with these settings, as links have them, and carries out a line of
+    /// a script once there is a leader.
     Rehearse {
         settings: String,
         script: String,
@@ -226,7 +226,8 @@ pub enum Intervene {
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum Client {
-    /// Writes this value, or else the next word: through the leader, or on each side of a partition.
+    /// Writes this value, or else the next word: through the leader, or on each side of a
+    /// partition.
     Write(Option<String>),
     /// Starts or stops the demo clients of real nodes.
     Count(bool),
@@ -247,7 +248,8 @@ pub enum Client {
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum Learn {
-    /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends; its run stays.
+    /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends;
+    /// its run stays.
     List {
         rules: bool,
     },

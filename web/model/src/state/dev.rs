@@ -1,5 +1,5 @@
-//! The real nodes of `otterkeeper dev` as their supervisor reports them, and what the visitor has asked it to do.
-//! The page's `live::dev` talks to the supervisor.
+//! The real nodes of `otterkeeper dev` as their supervisor reports them, and what the visitor has
+//! asked it to do. The page's `live::dev` talks to the supervisor.
 
 use otterkeeper_api::dev::{
     self as api, ClientName, DemoRequest, NodeRequest, NodeState, SplitRequest, WriteRequest,
@@ -33,7 +33,8 @@ pub struct Dev {
     pub is_lost: bool,
     /// The routes and bodies of requests that are yet to be sent.
     pub orders: Vec<(&'static str, String)>,
-    /// What each client wrote last before the cluster changed. Its card would now suggest that its node took that write.
+    /// What each client wrote last before the cluster changed. Its card would now suggest that its
+    /// node took that write.
     outdated: [Option<(String, Outcome)>; 2],
     /// How many values the visitor has written.
     pub(super) writes: usize,
@@ -52,7 +53,8 @@ pub struct Process {
 pub struct Demo {
     pub is_counting: bool,
     pub confirmed: u64,
-    /// Confirmed writes that are missing. `None` until they have been read back after the last fault.
+    /// Confirmed writes that are missing. `None` until they have been read back after the last
+    /// fault.
     pub lost: Option<u64>,
     /// The longest time without a confirmed write since the last fault.
     pub gap_ms: Option<u64>,
@@ -63,7 +65,8 @@ pub struct Demo {
 }
 
 impl Dev {
-    /// Takes the supervisor's report. Whatever has changed goes into the chronicle, also if the command line did it.
+    /// Takes the supervisor's report. Whatever has changed goes into the chronicle, also if the
+    /// command line did it.
     pub fn hear(&mut self, report: &api::Status, now_ms: u64) {
         let nodes: Vec<Process> = report.nodes.iter().map(process).collect();
         let ids = |group: &Vec<usize>| group.iter().map(|id| NodeId(*id as u64)).collect();
@@ -143,7 +146,8 @@ impl Model {
         dev.filter(|dev| dev.shown && !self.shows_live())
     }
 
-    /// Turns an action into requests to the supervisor. Real nodes have no messages to drop and no time to turn back.
+    /// Turns an action into requests to the supervisor. Real nodes have no messages to drop and no
+    /// time to turn back.
     pub(super) fn order(&mut self, action: Action) {
         self.focus.menu = None;
         let (target, leader) = (self.focus.target(), self.leader());

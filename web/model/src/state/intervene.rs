@@ -77,7 +77,8 @@ impl Model {
         self.ui.explain(key);
     }
 
-    /// Carries out interventions at this moment. What was undone before cannot be redone after that.
+    /// Carries out interventions at this moment. What was undone before cannot be redone after
+    /// that.
     pub(super) fn act(&mut self, interventions: Vec<SimAction>) {
         if !interventions.is_empty() {
             self.undo.undone.clear();
@@ -228,7 +229,8 @@ impl Model {
         up.map(|(from, to)| SimAction::Cut { from, to }).collect()
     }
 
-    /// A majority and a minority. The leader is in the minority, where it has to step down, and so are nodes that are down.
+    /// A majority and a minority. The leader is in the minority, where it has to step down, and so
+    /// are nodes that are down.
     fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
         let mut minority: Vec<NodeId> = self.sim().nodes().collect();
         let timeout = |id: &NodeId| {
@@ -240,7 +242,8 @@ impl Model {
         };
         let is_voter = |id: &NodeId| Some(*id) != leader && votes(self.sim(), *id);
         let first = self.sim().nodes().filter(is_voter).min_by_key(timeout);
-        // The majority gets the shortest timeout and the longest ones, so that it rarely splits its vote.
+        // The majority gets the shortest timeout and the longest ones, so that it rarely splits its
+        // vote.
         minority.sort_by_key(|id| {
             (
                 Some(*id) != leader,
@@ -253,7 +256,8 @@ impl Model {
         [majority, minority]
     }
 
-    /// What `Intervene::Recover` does now. Links come first, so that a lesson can heal them and leave a node dead.
+    /// What `Intervene::Recover` does now. Links come first, so that a lesson can heal them and
+    /// leave a node dead.
     pub fn repairs(&self) -> Vec<SimAction> {
         let cluster = self.cluster();
         let ids = cluster.members();

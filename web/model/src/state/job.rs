@@ -10,7 +10,8 @@ use crate::export_format::{Download, Format};
 const SLICE: u64 = 1_000;
 const LEAST: u64 = 200;
 const MOST: u64 = 20_000;
-/// After a frame shorter than this the slice grows, and after one longer than the other it shrinks; in ms.
+/// After a frame shorter than this the slice grows, and after one longer than the other it shrinks;
+/// in ms.
 const SHORT: f64 = 20.0;
 const LONG: f64 = 34.0;
 

@@ -1,5 +1,5 @@
-//! The markup in the texts of lessons: `*term*`, `[client]` and `` `code` ``. Nodes need none, because a text names
-//! them as every sentence does.
+//! The markup in the texts of lessons: `*term*`, `[client]` and `` `code` ``. Nodes need none,
+//! because a text names them as every sentence does.
 
 use otterkeeper_sim::base::id::NodeId;
 

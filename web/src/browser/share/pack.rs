@@ -1,5 +1,5 @@
-//! Short links for long runs: their interventions are deflated, and stand in `z=` instead of `i=`. The
-//! browser deflates asynchronously, so short links do without.
+//! Short links for long runs: their interventions are deflated, and stand in `z=` instead of `i=`.
+//! The browser deflates asynchronously, so short links do without.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -1,4 +1,5 @@
-//! The four actions, which are always in sight. The filled one is the best next move, and a disabled one says why.
+//! The four actions, which are always in sight. The filled one is the best next move, and a
+//! disabled one says why.
 
 use otterkeeper_sim::sim::SimAction;
 use otterkeeper_web_model::state::{Client, Intervene, Model, Move, Travel, Ui};
@@ -33,7 +34,8 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
                action: Intervene| {
         let disabled = detail.is_err();
         let detail = detail.unwrap_or_else(|why| words.get(why));
-        // A button that is really disabled would lose the keyboard's focus as soon as it is pressed.
+        // A button that is really disabled would lose the keyboard's focus as soon as it is
+        // pressed.
         let onclick = (!disabled).then(|| handle.on(action));
         html! {
             <button class={classes!("act", id, (next == Some(is) && !disabled).then_some("go"))} data-testid={id} title={detail.clone()} aria-disabled={disabled.to_string()} {onclick}>

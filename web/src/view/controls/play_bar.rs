@@ -1,5 +1,5 @@
-//! The play bar: buttons, speed, the time line with its marks, and the clock. The frame loop moves the head
-//! on the time line and sets the clock.
+//! The play bar: buttons, speed, the time line with its marks, and the clock. The frame loop moves
+//! the head on the time line and sets the clock.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::sim::EventDetail;

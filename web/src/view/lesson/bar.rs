@@ -98,7 +98,8 @@ fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     html! { <nav class="steps" aria-label={label(progress.step)} hidden={all == 1}>{ for pips }</nav> }
 }
 
-/// The one filled button. It stays the same element, so that it keeps the keyboard's focus from screen to screen.
+/// The one filled button. It stays the same element, so that it keeps the keyboard's focus from
+/// screen to screen.
 fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
     let phase = progress.phase();

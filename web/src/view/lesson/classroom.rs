@@ -1,4 +1,5 @@
-//! The layout of a lesson under way: the stage, the logs where the lesson speaks of them, and the lesson's bar.
+//! The layout of a lesson under way: the stage, the logs where the lesson speaks of them, and the
+//! lesson's bar.
 
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
@@ -18,7 +19,8 @@ pub(crate) fn is_open(model: &Model) -> bool {
     model.course.attempt.is_some() || !model.ui.more && model.course.lesson.is_some()
 }
 
-/// `card` describes the selected link or message, and `spoken` is the latest event, for screen readers.
+/// `card` describes the selected link or message, and `spoken` is the latest event, for screen
+/// readers.
 pub(crate) fn classroom(
     model: &Model,
     of: impl Fn(Part) -> PanelProps,

@@ -12,7 +12,8 @@ use yew::prelude::*;
 
 use crate::browser::{address, dom};
 
-/// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper" is Hunt et al., 2010.
+/// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper"
+/// is Hunt et al., 2010.
 const PAPERS: &[(&str, &str)] = &[
     ("problem", "Raft 1, 2"),
     ("roles", "Raft 5.1, 5.2"),

@@ -1,4 +1,5 @@
-//! The members of the real cluster: the table of all of them, what one reports, and what an operator can do.
+//! The members of the real cluster: the table of all of them, what one reports, and what an
+//! operator can do.
 
 use core::ops::RangeInclusive;
 
@@ -206,7 +207,8 @@ fn milliseconds(us: u64) -> String {
     format!("{}.{:02} ms", us / 1_000, us / 10 % 100)
 }
 
-/// Opens the playground with as many voters and learners as the real cluster has, with its timeouts and a server's options.
+/// Opens the playground with as many voters and learners as the real cluster has, with its timeouts
+/// and a server's options.
 fn rehearse(props: &PanelProps, live: &Live) -> Html {
     let voters = live.cluster.voters().len().clamp(1, MOST_NODES);
     let nodes = live.cluster.members.len().clamp(voters, MOST_NODES);

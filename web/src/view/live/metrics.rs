@@ -1,4 +1,5 @@
-//! The last hour of all members as charts. The pointer or the arrow keys choose the moment whose values are listed.
+//! The last hour of all members as charts. The pointer or the arrow keys choose the moment whose
+//! values are listed.
 
 use std::rc::Rc;
 

@@ -1,6 +1,6 @@
-//! The calls of clients: whether one order explains them, which reads returned an old state, and which
-//! outcomes are unknown. A chart shows a bar for each call from its request to its reply, and a list says the
-//! same.
+//! The calls of clients: whether one order explains them, which reads returned an old state, and
+//! which outcomes are unknown. A chart shows a bar for each call from its request to its reply, and
+//! a list says the same.
 
 mod bands;
 mod chart;
@@ -124,8 +124,8 @@ fn newest<'a>(model: &Model, bars: &[Bar<'a>]) -> Vec<Bar<'a>> {
     bars
 }
 
-/// The judgements: whether one order explains the replies, how old local reads were, and how long replies
-/// took.
+/// The judgements: whether one order explains the replies, how old local reads were, and how long
+/// replies took.
 fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
     let words = &model.words;
     let order = match &model.judged.order {
@@ -266,7 +266,8 @@ fn answer(words: &Words, bar: &Bar<'_>) -> (String, &'static str) {
     }
 }
 
-/// For a call without a reply, why the connection closed, and whether its node lost leadership meanwhile.
+/// For a call without a reply, why the connection closed, and whether its node lost leadership
+/// meanwhile.
 fn outcome(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
     let words = &model.words;
     if !matches!(bar.state, "unknown" | "open") {
@@ -301,8 +302,8 @@ fn outcome(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
         .collect()
 }
 
-/// Goes to the moment of the call that is clicked. One listener serves all calls, because each drawing makes
-/// hundreds of them.
+/// Goes to the moment of the call that is clicked. One listener serves all calls, because each
+/// drawing makes hundreds of them.
 fn go(props: &PanelProps) -> Callback<MouseEvent> {
     props.handle.listener(move |handle, event: MouseEvent| {
         if let Some(us) = dom::closest_number(&event, "data-at") {

@@ -1,5 +1,5 @@
-//! The network: loss, delay and load for all links, and a matrix that cuts single directions by mouse or
-//! keyboard.
+//! The network: loss, delay and load for all links, and a matrix that cuts single directions by
+//! mouse or keyboard.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::state::{Intervene, delays, is_up};

@@ -1,4 +1,5 @@
-//! The branches of this run, its interventions and marked moments, and ways to other moments and runs.
+//! The branches of this run, its interventions and marked moments, and ways to other moments and
+//! runs.
 
 mod branches;
 pub(crate) mod compare;

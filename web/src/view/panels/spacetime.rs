@@ -1,5 +1,5 @@
-//! The space-time diagram: a lane for each node and client, a line for each message, and a table that says
-//! the same. The canvas is drawn whenever the component is.
+//! The space-time diagram: a lane for each node and client, a line for each message, and a table
+//! that says the same. The canvas is drawn whenever the component is.
 
 use core::cell::RefCell;
 use std::rc::Rc;
@@ -87,7 +87,8 @@ pub(crate) fn SpaceTime(props: &PanelProps) -> Html {
                 </div>
                 <canvas id="spacetime" role="img" tabindex="0" aria-label={words.get("diagram-hint")} data-testid="lanes" data-from={format!("{:.0}", Diagram::of(&model, 1_000.0, 200.0).time(LEFT))}
                     onclick={pick} onpointerdown={drag.clone()} onpointermove={drag} onwheel={wheel} onkeydown={keys(&props.handle)}></canvas>
-                // The text is set when the canvas is drawn, because the height decides how many lanes fit.
+                // The text is set when the canvas is drawn, because the height decides how many
+                // lanes fit.
                 <p id="without" class="sub" role="status" data-testid="diagram-without"></p>
             </div>
             { table(props, &model) }
@@ -225,8 +226,8 @@ fn picked(model: &Model, (width, height): (f64, f64), (x, y): (f64, f64)) -> Act
     }
 }
 
-/// Selects a message at a moment at which it was under way. With the lens the moment stays, because it shows
-/// both causes and effects.
+/// Selects a message at a moment at which it was under way. With the lens the moment stays, because
+/// it shows both causes and effects.
 fn go(model: &Model, diagram: &Diagram, trace: &MessageTrace) -> Action {
     if trace.event == 0 || model.diagram.lens {
         Ui::Select(Some(Selection::Message(trace.flight))).into()

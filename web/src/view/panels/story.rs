@@ -38,8 +38,8 @@ pub(crate) fn Story(props: &PanelProps) -> Html {
             (last.times, last.place, last.event) = (last.times + 1, place, event.clone());
             continue;
         }
-        // The failed attempts of a client to connect are one line with a count, unless the visitor wants
-        // details.
+        // The failed attempts of a client to connect are one line with a count, unless the visitor
+        // wants details.
         let later = attempt(event)
             .filter(|_| !model.ui.details)
             .and_then(|client| {
@@ -199,7 +199,8 @@ pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
     wording::misfit(words, why, &asked.unwrap_or_default())
 }
 
-/// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it holds.
+/// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it
+/// holds.
 pub(crate) fn broken(model: &Model, guarantee: Property) -> Option<(Travel, String)> {
     let violations = model.cluster().counterexamples();
     let found = violations

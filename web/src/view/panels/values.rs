@@ -1,5 +1,5 @@
-//! The table of all nodes. The visitor chooses its rows; values that differ from those of most nodes are
-//! marked, and a value that has changed flashes.
+//! The table of all nodes. The visitor chooses its rows; values that differ from those of most
+//! nodes are marked, and a value that has changed flashes.
 
 use otterkeeper_web_model::derived::values::{RARE, VALUES, is_clock, is_common, value};
 use otterkeeper_web_model::state::{Model, Panel, Ui};
@@ -51,8 +51,8 @@ fn row(model: &Model, key: &'static str) -> Html {
     let cells = texts.iter().zip(&ids).map(|(text, id)| {
         let odd = is_common(key) && text.as_ref().is_some_and(|text| usual != Some(&text));
         differs |= odd;
-        // Each value is an element of its own, so that a change flashes. Values that change with the clock do
-        // not flash.
+        // Each value is an element of its own, so that a change flashes. Values that change with
+        // the clock do not flash.
         let text = text.clone().unwrap_or_else(|| "\u{2013}".to_owned());
         let element = if is_clock(key) { key.to_owned() } else { text.clone() };
         html! { <td key={id.0} class={odd.then_some("odd")}><span key={element} class="changed">{ text }</span></td> }

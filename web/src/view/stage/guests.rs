@@ -1,4 +1,5 @@
-//! The clients on the shores of the Raft stage: a card with the last call for those that have room, a diamond for the others.
+//! The clients on the shores of the Raft stage: a card with the last call for those that have room,
+//! a diamond for the others.
 
 use otterkeeper_web_model::i18n::{Word, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at, curve};

@@ -1,4 +1,5 @@
-//! Both directions of each link. Only those from a leader and those that are cut are drawn; the others appear under the pointer.
+//! Both directions of each link. Only those from a leader and those that are cut are drawn; the
+//! others appear under the pointer.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;

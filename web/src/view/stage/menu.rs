@@ -197,8 +197,8 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     (first, rest)
 }
 
-/// The class and the style that put the menu where it covers no otter: in the free column of the window that is closest to
-/// its node, or else below them all.
+/// The class and the style that put the menu where it covers no otter: in the free column of the
+/// window that is closest to its node, or else below them all.
 fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
     let window = element("app")?.get_bounding_client_rect();
     // An otter's labels are beside it in the markup.

@@ -25,7 +25,8 @@ pub(super) fn above(model: &Model) -> Option<Html> {
     recorded_line(model)
 }
 
-/// Warns that the nodes have a bug, or among all panels that they lack PreVote, and offers the cure.
+/// Warns that the nodes have a bug, or among all panels that they lack PreVote, and offers the
+/// cure.
 pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
     if model.run.is_classic && model.ui.more && model.is_simulated() {
         let (nodes, seed) = (model.run.nodes, model.run.seed);

@@ -1,5 +1,6 @@
-//! A node as an otter in the colour of its term, holding the value that it has applied. All that it shows is in its
-//! properties, so that it is drawn again only when one of them changes. The frame loop moves its timer arc.
+//! A node as an otter in the colour of its term, holding the value that it has applied. All that it
+//! shows is in its properties, so that it is drawn again only when one of them changes. The frame
+//! loop moves its timer arc.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::{ClusterView, MemberView};

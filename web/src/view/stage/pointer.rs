@@ -1,5 +1,6 @@
-//! The pointer on the stage: a stroke over the water cuts the links that it crosses, and with Shift it selects the nodes
-//! beside it; a node that is dragged moves; a click on the water ends the selection.
+//! The pointer on the stage: a stroke over the water cuts the links that it crosses, and with Shift
+//! it selects the nodes beside it; a node that is dragged moves; a click on the water ends the
+//! selection.
 
 use core::cell::RefCell;
 use std::rc::Rc;
@@ -139,8 +140,8 @@ fn draw(points: &[Point]) {
     }
 }
 
-/// The directions of links that a stroke crosses. With `one_way`, only those that go from the left of the
-/// stroke to its right.
+/// The directions of links that a stroke crosses. With `one_way`, only those that go from the left
+/// of the stroke to its right.
 fn crossed(layout: &Layout, points: &[Point], one_way: bool) -> Vec<(NodeId, NodeId)> {
     let nodes = layout.nodes.iter().map(|(id, _)| *id);
     let pairs = nodes

@@ -1,5 +1,5 @@
-//! The ZooKeeper stage: the tree, and the clients with their sessions, ephemeral znodes, watches and locks. All of it is read
-//! from the simulated state.
+//! The ZooKeeper stage: the tree, and the clients with their sessions, ephemeral znodes, watches
+//! and locks. All of it is read from the simulated state.
 
 mod cards;
 mod threads;

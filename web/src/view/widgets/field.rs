@@ -1,5 +1,5 @@
-//! Fields that keep what a visitor types while the page is drawn again. A plain field gets the model's value with each
-//! drawing, which would take away what has not been entered yet.
+//! Fields that keep what a visitor types while the page is drawn again. A plain field gets the
+//! model's value with each drawing, which would take away what has not been entered yet.
 
 use yew::prelude::*;
 

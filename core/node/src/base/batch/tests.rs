@@ -19,7 +19,8 @@ struct Outcome {
     delayed: u64,
 }
 
-/// Runs writes that come at these times. `again` says how long after a reply its client writes again.
+/// Runs writes that come at these times. `again` says how long after a reply its client writes
+/// again.
 fn run(
     limit: Span,
     first: impl Iterator<Item = u64>,

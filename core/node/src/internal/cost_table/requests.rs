@@ -20,8 +20,8 @@ const PIPELINE: usize = 1_000;
 /// The bytes of a part of a request beside its path, data and ACL.
 const PART_BYTES: usize = 8;
 
-/// The dimensions that an action has, and whether it is run in pairs of them. Kinds that share their
-/// code with another are run in single dimensions only.
+/// The dimensions that an action has, and whether it is run in pairs of them. Kinds that share
+/// their code with another are run in single dimensions only.
 pub(super) const fn dimensions(action: Action) -> (&'static [Dimension], bool) {
     use Dimension::*;
     use RequestKind as Kind;

@@ -54,14 +54,15 @@ impl Inheritance {
         Self { sessions, ..self }
     }
 
-    /// Whether the new cluster opens no session for 4/3 of its `session_max`, because clients of the
-    /// lost one may still hold locks.
+    /// Whether the new cluster opens no session for 4/3 of its `session_max`, because clients of
+    /// the lost one may still hold locks.
     #[must_use]
     pub fn waiting_for_locks(self, waits: bool) -> Self {
         Self { waits, ..self }
     }
 
-    /// Raises the state only to this feature level, so that members of the previous release can join.
+    /// Raises the state only to this feature level, so that members of the previous release can
+    /// join.
     #[must_use]
     pub fn at_level(self, level: u32) -> Self {
         Self {
@@ -70,7 +71,8 @@ impl Inheritance {
         }
     }
 
-    /// The state at the end of a member's log, committed or not: the lost members may have committed all of it.
+    /// The state at the end of a member's log, committed or not: the lost members may have
+    /// committed all of it.
     ///
     /// # Errors
     /// If the snapshot or an entry is damaged, or of a later version.
@@ -95,8 +97,8 @@ impl Inheritance {
 
     /// The first snapshot of a cluster whose only member is `own`, founded at the date `now`.
     ///
-    /// `secret` must be newly drawn. The sessions of the state can then not be attached, and expire with their ephemeral znodes
-    /// after their timeout.
+    /// `secret` must be newly drawn. The sessions of the state can then not be attached, and expire
+    /// with their ephemeral znodes after their timeout.
     #[must_use]
     pub fn found(self, own: Member, secret: [u8; 32], now: Time) -> (SnapshotMeta, Machine) {
         self.found_with(None, own, secret, now)
@@ -139,7 +141,8 @@ impl Inheritance {
     }
 }
 
-/// An index above all that the lost cluster can have reached, because none commits an entry in every microsecond.
+/// An index above all that the lost cluster can have reached, because none commits an entry in
+/// every microsecond.
 fn first_index(last: Index, stamp: Time, now: Time) -> Index {
     let elapsed = now.since(stamp).0.max(1);
     Index(now.0.max(last.0.saturating_add(elapsed)))

@@ -1,5 +1,6 @@
-//! Methods of [`Clients`] that open and attach sessions. Both are commands like a write: the connection waits until its
-//! command has been applied or refused, so that a session is served by one connection only.
+//! Methods of [`Clients`] that open and attach sessions. Both are commands like a write: the
+//! connection waits until its command has been applied or refused, so that a session is served by
+//! one connection only.
 
 use super::Clients;
 use super::commands::CommandOrigin;
@@ -110,7 +111,8 @@ impl Clients {
         }
     }
 
-    /// An attachment was refused when it was applied, because the session has ended or never existed.
+    /// An attachment was refused when it was applied, because the session has ended or never
+    /// existed.
     pub(in crate::node) fn attach_refused(&mut self, origin: &Origin, replica: &mut Replica) {
         let Some(conn) = self.take_attaching(origin, replica) else {
             return;
@@ -144,8 +146,8 @@ impl Clients {
     }
 }
 
-/// Whether a client is served reads although this node can do no more. A client with a session is not, because this node
-/// cannot know whether the session still lives.
+/// Whether a client is served reads although this node can do no more. A client with a session is
+/// not, because this node cannot know whether the session still lives.
 fn may_read_only(connect: &Connect, replica: &Replica) -> bool {
     serves_readers(replica) && connect.read_only && connect.session == SessionId(0)
 }

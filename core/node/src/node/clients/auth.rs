@@ -8,7 +8,8 @@ use crate::node::replica::Replica;
 use crate::request::{Error, Response};
 
 impl Clients {
-    /// Takes an auth request. The reply keeps its turn, but the identity counts for later requests at once.
+    /// Takes an auth request. The reply keeps its turn, but the identity counts for later requests
+    /// at once.
     pub(super) fn prove(
         &mut self,
         conn: ConnId,
@@ -33,7 +34,8 @@ impl Clients {
         );
     }
 
-    /// Refuses a request of a client that must prove an identity first, and closes the connection after the reply.
+    /// Refuses a request of a client that must prove an identity first, and closes the connection
+    /// after the reply.
     pub(super) fn refuse_unproved(&mut self, conn: ConnId, tag: u64, replica: &mut Replica) {
         if let Some(client) = self.conns.get_mut(&conn) {
             client.part(CloseCause::AuthFailed);

@@ -1,10 +1,12 @@
-//! The commands of this node's clients and operators that wait to be applied, and their way to the leader.
+//! The commands of this node's clients and operators that wait to be applied, and their way to the
+//! leader.
 //!
-//! Every change that is asked of this node becomes a command in one queue, in the order of arrival over all
-//! connections. A leader proposes the commands itself; a follower forwards them in a stream. They stay in the queue
-//! until they have been applied here, and only a window of them is under way at a time. They are sent again, in order
-//! and from the oldest on, whenever the leader changes. If none is applied for a while, the follower asks the leader how
-//! much of the stream it has taken, and repeats the rest. The state machine runs each command once and in order, so a
+//! Every change that is asked of this node becomes a command in one queue, in the order of arrival
+//! over all connections. A leader proposes the commands itself; a follower forwards them in a
+//! stream. They stay in the queue until they have been applied here, and only a window of them is
+//! under way at a time. They are sent again, in order and from the oldest on, whenever the leader
+//! changes. If none is applied for a while, the follower asks the leader how much of the stream it
+//! has taken, and repeats the rest. The state machine runs each command once and in order, so a
 //! command that travels twice does no harm.
 //!
 //! A request to change the membership or to end a session is the exception: it was right for the
@@ -222,7 +224,8 @@ impl Commands {
     /// No command was applied for a while: the leader is slow, or some were lost.
     fn recover(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
         match leader {
-            // An empty message travels after the others, and the leader answers it if it has not taken them all.
+            // An empty message travels after the others, and the leader answers it if it has not
+            // taken them all.
             Some(leader) => {
                 self.send(leader, Vec::new(), replica);
                 self.resend_at = replica.now + replica.config.retry;
@@ -306,8 +309,8 @@ fn leadership(replica: &Replica) -> Option<(Term, NodeId)> {
     Some((replica.raft.term(), replica.raft.leader()?))
 }
 
-/// The bytes of writes that a member may have under way. The windows of all members fit into what a leader may have
-/// uncommitted, and each fits into the queue of a link.
+/// The bytes of writes that a member may have under way. The windows of all members fit into what a
+/// leader may have uncommitted, and each fits into the queue of a link.
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;
     let share = replica.config.uncommitted_bytes / members;

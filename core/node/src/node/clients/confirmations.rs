@@ -1,5 +1,5 @@
-//! Linearizable reads: each waits for a confirmed read index, and then until this node has applied as much. Raft numbers
-//! the requests for a read index; requests of one step share a number.
+//! Linearizable reads: each waits for a confirmed read index, and then until this node has applied
+//! as much. Raft numbers the requests for a read index; requests of one step share a number.
 
 use alloc::collections::VecDeque;
 

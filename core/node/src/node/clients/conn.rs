@@ -48,7 +48,8 @@ pub(super) enum ConnState {
         session: SessionId,
         epoch: Index,
     },
-    /// No more requests are taken. Once the earlier ones are answered, the connection is closed for this reason.
+    /// No more requests are taken. Once the earlier ones are answered, the connection is closed for
+    /// this reason.
     Parting {
         session: SessionId,
         epoch: Index,

@@ -1,8 +1,8 @@
 //! Methods of [`Clients`] that fire the watches of an entry's changes.
 //!
-//! The first changes become events at once. If that takes long, the rest are only matched with their
-//! watchers, in as many steps as that needs. Meanwhile the node applies and answers nothing, so no
-//! client sees the new state before its events.
+//! The first changes become events at once. If that takes long, the rest are only matched with
+//! their watchers, in as many steps as that needs. Meanwhile the node applies and answers nothing,
+//! so no client sees the new state before its events.
 // See docs/design-rules.md#cost.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};

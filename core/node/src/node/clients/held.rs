@@ -1,9 +1,9 @@
 //! Writes that wait until servers are identified, a membership change is answered, or the ACL that
 //! they inherit is certain.
 //!
-//! A client's change of the members names new servers by their addresses, but the log holds replica ids. So the driver
-//! asks each new server first. Until all have answered, the change and the later writes of its connection are held
-//! back, because the writes of a connection are applied in order.
+//! A client's change of the members names new servers by their addresses, but the log holds replica
+//! ids. So the driver asks each new server first. Until all have answered, the change and the later
+//! writes of its connection are held back, because the writes of a connection are applied in order.
 //!
 //! The change takes effect only some entries after its own, so the later writes also wait for its
 //! reply. Otherwise, a read that was sent between the two would see a later write.
@@ -51,7 +51,8 @@ struct Question {
     conn: ConnId,
     number: u64,
     member: NodeId,
-    /// What stands for the replica id if the server does not answer; `None` if it then cannot become a member.
+    /// What stands for the replica id if the server does not answer; `None` if it then cannot
+    /// become a member.
     absent: Option<ReplicaId>,
     until: Time,
 }
@@ -85,7 +86,8 @@ impl HeldWrites {
         self.bytes
     }
 
-    /// Holds a write until `unknown` questions about it are answered, and all writes before it are released.
+    /// Holds a write until `unknown` questions about it are answered, and all writes before it are
+    /// released.
     pub(super) fn hold(
         &mut self,
         conn: ConnId,
@@ -104,8 +106,8 @@ impl HeldWrites {
         });
     }
 
-    /// The number of a question about a held write, and about a new member with what stands for its replica id if it
-    /// does not answer.
+    /// The number of a question about a held write, and about a new member with what stands for its
+    /// replica id if it does not answer.
     pub(super) fn ask(
         &mut self,
         conn: ConnId,

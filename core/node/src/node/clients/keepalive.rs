@@ -1,4 +1,5 @@
-//! Tells the leader which sessions are alive, and tracks how long this node has been out of touch with one.
+//! Tells the leader which sessions are alive, and tracks how long this node has been out of touch
+//! with one.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -21,7 +22,8 @@ pub(super) struct Keepalive {
     reported_at: Time,
     /// The report that waits for its confirmation.
     open: Option<Report>,
-    /// The number of the last report. It starts at random, so that no answer from before a restart matches.
+    /// The number of the last report. It starts at random, so that no answer from before a restart
+    /// matches.
     number: u64,
     /// The last moment at which there was a leader.
     led_at: Time,
@@ -79,7 +81,8 @@ impl Keepalive {
         })
     }
 
-    /// Takes the leader's confirmation. Returns the sessions of the report, and the start of their leases.
+    /// Takes the leader's confirmation. Returns the sessions of the report, and the start of their
+    /// leases.
     pub(super) fn confirmed(&mut self, number: u64) -> Option<(Vec<SessionId>, Time)> {
         let report = self.open.take_if(|_| number == self.number)?;
         Some((report.sessions, report.since))

@@ -55,8 +55,8 @@ impl Clients {
     }
 }
 
-/// The identity whose requests are counted together: a name that was verified, else the address. A client can make any
-/// number of digest users.
+/// The identity whose requests are counted together: a name that was verified, else the address. A
+/// client can make any number of digest users.
 fn verified(ids: &[Identity]) -> Option<&Identity> {
     let is_verified = |id: &&Identity| matches!(&*id.scheme, "x509" | "sasl");
     ids.iter().rfind(is_verified).or_else(|| ids.first())

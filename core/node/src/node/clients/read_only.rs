@@ -1,6 +1,6 @@
-//! Methods of [`Clients`] for read-only mode: a server that has an outage, or whose cluster mirrors a
-//! ZooKeeper, serves reads to clients that are content with that. Only this node knows their sessions, which end as soon as
-//! the server can do more.
+//! Methods of [`Clients`] for read-only mode: a server that has an outage, or whose cluster mirrors
+//! a ZooKeeper, serves reads to clients that are content with that. Only this node knows their
+//! sessions, which end as soon as the server can do more.
 
 use super::Clients;
 use super::conn::ConnState;
@@ -11,7 +11,8 @@ use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::request::{Error, NodeRequest, Request, Response};
 
-/// Session ids of read-only mode begin here. Indexes of the log never get so high, but imported sessions may.
+/// Session ids of read-only mode begin here. Indexes of the log never get so high, but imported
+/// sessions may.
 const FIRST: u64 = 1 << 62;
 
 impl Clients {
@@ -110,7 +111,8 @@ impl Clients {
         self.wait(conn, tag, pending, replica);
     }
 
-    /// Closes the connections that are served reads only, because with a leader their clients can get full sessions.
+    /// Closes the connections that are served reads only, because with a leader their clients can
+    /// get full sessions.
     pub(super) fn end_read_only(&mut self, replica: &mut Replica) {
         while let Some(conn) = self.read_only.first().copied() {
             self.close(conn, CloseCause::ReadOnlyOver, replica);
@@ -142,8 +144,8 @@ pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseC
     }
 }
 
-/// Whether clients that are content with reads are served when this node can do no more. Those of a mirror always are, so
-/// that its znodes can be compared with ZooKeeper's.
+/// Whether clients that are content with reads are served when this node can do no more. Those of a
+/// mirror always are, so that its znodes can be compared with ZooKeeper's.
 pub(super) fn serves_readers(replica: &Replica) -> bool {
     (replica.config.read_only_mode || replica.machine.is_mirror())
         && replica.barred.is_none()

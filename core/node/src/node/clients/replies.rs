@@ -29,7 +29,8 @@ enum Due {
 }
 
 impl Clients {
-    /// Answers a request at once, if it changes nothing and all earlier requests of its connection are answered.
+    /// Answers a request at once, if it changes nothing and all earlier requests of its connection
+    /// are answered.
     pub(in crate::node) fn read_now(
         &self,
         now: Time,
@@ -146,7 +147,8 @@ impl Clients {
         }
     }
 
-    /// Asks for the confirmation of a read index. Returns its number, which all requests of one step share.
+    /// Asks for the confirmation of a read index. Returns its number, which all requests of one
+    /// step share.
     pub(super) fn confirm(&mut self, conn: ConnId, replica: &mut Replica) -> u64 {
         let number = replica.raft.begin_read(replica.now);
         self.confirmations.wait(number, conn);
@@ -167,8 +169,9 @@ impl Clients {
         }
     }
 
-    /// If the next entry is a write from this node, answers the reads that its client sent before it, so that they do not
-    /// see it. They need no other confirmation: the entry was appended after they arrived, and is committed.
+    /// If the next entry is a write from this node, answers the reads that its client sent before
+    /// it, so that they do not see it. They need no other confirmation: the entry was appended
+    /// after they arrived, and is committed.
     pub(in crate::node) fn before_entry(&mut self, entry: &Payload, replica: &mut Replica) {
         if !self.confirmations.is_idle()
             && 0 < self.pending_bytes()
@@ -287,8 +290,8 @@ impl Clients {
         Ok(filtered?)
     }
 
-    /// Takes the first request of a connection, if it can be answered. A closing connection ends after its last
-    /// request.
+    /// Takes the first request of a connection, if it can be answered. A closing connection ends
+    /// after its last request.
     fn next_due(&mut self, conn: ConnId) -> Option<Due> {
         let passed = self.confirmations.passed();
         let Conn { state, replies, .. } = self.conns.get_mut(&conn)?;

@@ -1,5 +1,6 @@
-//! The order of replies on a connection. Each request waits in line until all earlier ones are answered: a write until it
-//! is applied, a linearizable read until its read index is confirmed, and all others until they are first.
+//! The order of replies on a connection. Each request waits in line until all earlier ones are
+//! answered: a write until it is applied, a linearizable read until its read index is confirmed,
+//! and all others until they are first.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -37,15 +38,16 @@ pub(super) enum PendingReply {
     Ping,
     /// The result is known, and the reply shows the state at the time when it is sent.
     Known(Result<Response, Failure>),
-    /// The reply is complete. This is also how a write waits that was applied while a change of the members before it
-    /// was pending.
+    /// The reply is complete. This is also how a write waits that was applied while a change of the
+    /// members before it was pending.
     Answered(Reply, Option<RefusalCause>),
     /// The driver has made the reply.
     Ready(Bytes),
 }
 
 impl PendingReply {
-    /// Whether the request can be answered once it is first. Confirmations up to `passed` have come.
+    /// Whether the request can be answered once it is first. Confirmations up to `passed` have
+    /// come.
     const fn is_ready(&self, passed: u64) -> bool {
         match self {
             Self::Write(_) => false,
@@ -87,7 +89,8 @@ impl ReplyQueue {
         self.0.push_front((tag, pending));
     }
 
-    /// Takes the first request with its tag, if it can be answered. Confirmations up to `passed` have come.
+    /// Takes the first request with its tag, if it can be answered. Confirmations up to `passed`
+    /// have come.
     pub(super) fn next(&mut self, passed: u64) -> Option<(u64, PendingReply)> {
         self.0.pop_front_if(|(_, pending)| pending.is_ready(passed))
     }

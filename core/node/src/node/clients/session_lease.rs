@@ -1,5 +1,5 @@
-//! Methods of [`Clients`] for session leases: a session gets no reply or event unless the leader has recently confirmed
-//! that it lives.
+//! Methods of [`Clients`] for session leases: a session gets no reply or event unless the leader
+//! has recently confirmed that it lives.
 // See docs/design-rules.md#session-leases.
 
 use alloc::boxed::Box;
@@ -82,8 +82,8 @@ impl Lease {
 
     /// Sets the lease of a session whose timeout at the leader began no earlier than `since`.
     ///
-    /// The client gives up two thirds of the timeout after the last thing it hears, and the leader waits four thirds.
-    /// Half the timeout leaves a sixth for clock drift and delivery.
+    /// The client gives up two thirds of the timeout after the last thing it hears, and the leader
+    /// waits four thirds. Half the timeout leaves a sixth for clock drift and delivery.
     pub(super) fn begin(&mut self, since: Time, timeout_ms: u32, config: &NodeConfig) {
         if config.has(Flaw::ServesWithoutLease) {
             return;
@@ -108,7 +108,8 @@ impl Clients {
         self.checked = replica.out.len();
         self.work_before_step = replica.work();
         self.stale_watches.begin_step(&mut self.watches);
-        // Not when a connection is closed, because the driver may still get replies for it from that step.
+        // Not when a connection is closed, because the driver may still get replies for it from
+        // that step.
         let conns = &self.conns;
         self.deferred.retain(|(conn, _)| conns.contains_key(conn));
     }
@@ -118,7 +119,8 @@ impl Clients {
         Some(self.conns.get(&conn)?.lease.until)
     }
 
-    /// Moves the new outputs for connections without a lease out of the step, to be sent after the next renewal.
+    /// Moves the new outputs for connections without a lease out of the step, to be sent after the
+    /// next renewal.
     pub(in crate::node) fn hold_unleased(&mut self, replica: &mut Replica) {
         if self.checked == replica.out.len() {
             return;
@@ -152,8 +154,8 @@ impl Clients {
         }
     }
 
-    /// Decides about the held outputs of a connection that is being closed. A client gets them only if it caused the
-    /// close itself, because they then include the reason.
+    /// Decides about the held outputs of a connection that is being closed. A client gets them only
+    /// if it caused the close itself, because they then include the reason.
     pub(super) fn end_lease(&mut self, conn: ConnId, reason: CloseCause, replica: &mut Replica) {
         let Some(client) = self.conns.get_mut(&conn) else {
             return;

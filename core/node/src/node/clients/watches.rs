@@ -69,7 +69,8 @@ impl Clients {
         Ok(result?)
     }
 
-    /// Registers the watch of a read without doing the read. Returns false if the read would be refused.
+    /// Registers the watch of a read without doing the read. Returns false if the read would be
+    /// refused.
     pub(super) fn watch_unread(
         &mut self,
         conn: ConnId,
@@ -89,7 +90,8 @@ impl Clients {
         is_taken
     }
 
-    /// Refuses a new watch beyond the connection's limit. One that is registered already stays, so it is not refused.
+    /// Refuses a new watch beyond the connection's limit. One that is registered already stays, so
+    /// it is not refused.
     fn check_watches(
         &self,
         conn: ConnId,
@@ -273,8 +275,8 @@ impl Clients {
             .is_some()
     }
 
-    /// Registers the one-shot watches of an earlier connection again. A watch whose znode has changed since then fires
-    /// instead.
+    /// Registers the one-shot watches of an earlier connection again. A watch whose znode has
+    /// changed since then fires instead.
     fn restore_one_shot_watches(
         &mut self,
         conn: ConnId,
@@ -309,9 +311,9 @@ impl Clients {
         }
     }
 
-    /// Registers the persistent watches of an earlier connection again, and sends the events that they missed, except
-    /// to ZooKeeper's clients. If the history does not reach so far back, the client gets at least the events that the
-    /// Stat proves, and the result is false.
+    /// Registers the persistent watches of an earlier connection again, and sends the events that
+    /// they missed, except to ZooKeeper's clients. If the history does not reach so far back, the
+    /// client gets at least the events that the Stat proves, and the result is false.
     fn restore_persistent_watches(
         &mut self,
         conn: ConnId,

@@ -1,5 +1,5 @@
-//! Methods of [`Clients`] for writes. Each write gets the next number of its attachment, becomes a command, and is
-//! answered once that has been applied.
+//! Methods of [`Clients`] for writes. Each write gets the next number of its attachment, becomes a
+//! command, and is answered once that has been applied.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -29,8 +29,8 @@ const EXPANDED_ACL_BYTES: usize = 4 << 20;
 /// Servers that one request can have identified.
 const NEW_MEMBERS: usize = 8;
 
-/// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
-/// member for a second, and snapshot parts repeat paths.
+/// Whether a request of this length exceeds a limit. Only data may make it long: a million
+/// operations would hold up every member for a second, and snapshot parts repeat paths.
 fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
     let beside_data = || length.saturating_sub(request.data_len());
     let short = SHORT_REQUEST_BYTES as usize;
@@ -101,8 +101,9 @@ impl Clients {
         }
     }
 
-    /// Takes a request for other members. New servers are identified first, if the client may change the members.
-    /// As in ZooKeeper, a server that will not vote may become a member before it runs.
+    /// Takes a request for other members. New servers are identified first, if the client may
+    /// change the members. As in ZooKeeper, a server that will not vote may become a member before
+    /// it runs.
     pub(super) fn reconfig(
         &mut self,
         conn: ConnId,
@@ -144,9 +145,9 @@ impl Clients {
         }
     }
 
-    /// Whether a client may not change the members, whatever its request says. The state machine decides about a
-    /// request with an outdated version, which ZooKeeper reports first, and about one after other requests, which
-    /// may change the permission.
+    /// Whether a client may not change the members, whatever its request says. The state machine
+    /// decides about a request with an outdated version, which ZooKeeper reports first, and about
+    /// one after other requests, which may change the permission.
     fn is_forbidden(&self, conn: ConnId, request: &Reconfig, replica: &Replica) -> bool {
         let current = replica.machine.members().version();
         request.version.is_none_or(|version| version == current)
@@ -155,8 +156,9 @@ impl Clients {
             })
     }
 
-    /// The servers that a request would make members for the first time, with their addresses. Empty if the client may
-    /// not change the members: it must not make this server connect to an address.
+    /// The servers that a request would make members for the first time, with their addresses.
+    /// Empty if the client may not change the members: it must not make this server connect to an
+    /// address.
     pub(in crate::node) fn new_members(
         &self,
         conn: ConnId,
@@ -204,8 +206,8 @@ impl Clients {
         }
     }
 
-    /// Gives a write the next number of its attachment and a place in the reply queue. Returns the number and the
-    /// command.
+    /// Gives a write the next number of its attachment and a place in the reply queue. Returns the
+    /// number and the command.
     fn accept_write(
         &mut self,
         conn: ConnId,
@@ -266,8 +268,9 @@ impl Clients {
         Ok(())
     }
 
-    /// Refuses a request because of a limit. If it repeats the numbered change `once`, which has taken effect already, the
-    /// client gets the first result instead: a refusal would tell it that nothing happened.
+    /// Refuses a request because of a limit. If it repeats the numbered change `once`, which has
+    /// taken effect already, the client gets the first result instead: a refusal would tell it that
+    /// nothing happened.
     pub(super) fn refuse(
         &mut self,
         conn: ConnId,

@@ -35,8 +35,8 @@ impl Shortage {
 }
 
 impl Facts {
-    /// Whether so many voters lack room that the rest is no majority. Unreachable ones count as they
-    /// last reported, because a lost majority is not a full disk.
+    /// Whether so many voters lack room that the rest is no majority. Unreachable ones count as
+    /// they last reported, because a lost majority is not a full disk.
     pub(super) fn is_room_short(&self, replica: &Replica) -> bool {
         let voters = || replica.raft.configuration().voters();
         let is_disk_nearly_full = |id| {

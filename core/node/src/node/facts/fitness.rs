@@ -1,5 +1,5 @@
-//! The one list of reasons why a member is unfit. The choice of a successor and `may-stop` each take
-//! theirs from it.
+//! The one list of reasons why a member is unfit. The choice of a successor and `may-stop` each
+//! take theirs from it.
 // See docs/design-rules.md#facts.
 
 use alloc::vec::Vec;
@@ -69,7 +69,8 @@ impl Node {
         .filter_map(|(why, applies)| applies.then_some(why))
     }
 
-    /// Tells Raft which peers to avoid as successors, and hands over if this leader is unfit itself.
+    /// Tells Raft which peers to avoid as successors, and hands over if this leader is unfit
+    /// itself.
     pub(super) fn leave_leadership_to_the_fit(&mut self, effects: &mut Vec<Effect>) {
         let peers = self.facts.peers.iter().map(|peer| peer.id);
         let unfit = peers.filter(|id| self.unfitness(*id).any(Unfit::bars_leading));

@@ -39,7 +39,8 @@ pub struct Damage {
 pub struct PeerReport {
     /// The peer.
     pub id: NodeId,
-    /// The microseconds by which its clock is ahead of this member's; `None` unless it is connected.
+    /// The microseconds by which its clock is ahead of this member's; `None` unless it is
+    /// connected.
     pub clock_ahead: Option<i64>,
     /// Its [`NodeInput::MemoryShare`](crate::node::NodeInput::MemoryShare).
     pub memory_share: Option<u64>,

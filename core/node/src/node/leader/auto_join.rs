@@ -41,8 +41,9 @@ impl fmt::Display for Objection {
 }
 
 impl View<'_> {
-    /// The change that adds `applicant` in the role that it asks for, or swaps it in for the member with its number once that member has not
-    /// answered this leader for `silence`. Like every change, it begins with the new replica as a learner.
+    /// The change that adds `applicant` in the role that it asks for, or swaps it in for the member
+    /// with its number once that member has not answered this leader for `silence`. Like every
+    /// change, it begins with the new replica as a learner.
     ///
     /// # Errors
     /// Why the applicant must wait.

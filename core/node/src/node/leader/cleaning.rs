@@ -74,8 +74,8 @@ impl Cleaning {
         }
     }
 
-    /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
-    /// it causes a step anyway.
+    /// When the leader looks at the next slice. A leader that may not propose yet sets no timer:
+    /// the event that allows it causes a step anyway.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
         let machine = &replica.machine;
         // ZooKeeper removes the expired znodes that a mirror has.

@@ -1,6 +1,6 @@
-//! The end of silent sessions. A leader lets a session expire by a log entry, and proposes it only after a majority
-//! has confirmed that this node still leads. Time in which the leader's process stood still does not count against
-//! sessions, because it could hear no keepalives.
+//! The end of silent sessions. A leader lets a session expire by a log entry, and proposes it only
+//! after a majority has confirmed that this node still leads. Time in which the leader's process
+//! stood still does not count against sessions, because it could hear no keepalives.
 
 use alloc::vec::Vec;
 
@@ -33,8 +33,9 @@ impl Expiry {
         self.confirming = None;
     }
 
-    /// Lets overdue sessions expire, one stage a step: the leadership is confirmed, then the end is proposed. Returns
-    /// the end as a command if it is to be applied beside the log, which only a planted bug does.
+    /// Lets overdue sessions expire, one stage a step: the leadership is confirmed, then the end is
+    /// proposed. Returns the end as a command if it is to be applied beside the log, which only a
+    /// planted bug does.
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<LogCommand> {
         if let Some((round, sessions)) = &self.confirming {
             if replica.raft.confirmed_round() < *round {
@@ -73,8 +74,8 @@ impl Expiry {
         None
     }
 
-    /// When the next session is overdue. A leader that may not let sessions expire yet sets no timer for them: the
-    /// event that allows it causes a step anyway.
+    /// When the next session is overdue. A leader that may not let sessions expire yet sets no
+    /// timer for them: the event that allows it causes a step anyway.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
         match self.confirming {
             None if replica.serves_as_leader() && replica.barred.is_none() => {

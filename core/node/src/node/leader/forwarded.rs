@@ -45,8 +45,8 @@ impl ForwardedStreams {
         if stream.number != number && at == 0 {
             (stream.number, stream.taken) = (number, 0);
         }
-        // After a gap the rest of the stream is useless. Only the follower's periodic question is answered, so that a busy
-        // leader does not get the rest again and again.
+        // After a gap the rest of the stream is useless. Only the follower's periodic question is
+        // answered, so that a busy leader does not get the rest again and again.
         if (stream.number, stream.taken) != (number, at) {
             if commands.is_empty() {
                 let taken = if stream.number == number {
@@ -82,8 +82,8 @@ impl ForwardedStreams {
             };
             replica.raft.await_commit(from, entry.index);
             stream.taken += 1;
-            // The session counts as alive at once, and not only when the write is applied: the end of the session may be
-            // under way, and would come after the write in the log.
+            // The session counts as alive at once, and not only when the write is applied: the end
+            // of the session may be under way, and would come after the write in the log.
             if let Some((session, epoch)) = attachment
                 && let Some(known) = replica.machine.session(session)
                 && known.epoch == epoch
@@ -93,8 +93,8 @@ impl ForwardedStreams {
         }
     }
 
-    /// The stream of a follower. Beyond the limit the follower that was silent for longest is forgotten: if it goes on,
-    /// there is a gap, and it starts again.
+    /// The stream of a follower. Beyond the limit the follower that was silent for longest is
+    /// forgotten: if it goes on, there is a gap, and it starts again.
     fn stream(&mut self, from: NodeId, number: u64, now: Time, limit: usize) -> &mut Stream {
         let silent = |(id, stream): (&NodeId, &Stream)| (stream.heard, *id);
         if limit <= self.0.len()

@@ -30,7 +30,8 @@ pub(in crate::node) struct Levels {
     /// The term in which this node has proposed [`OLDEST_LEVEL`].
     proposed_oldest_in: Option<Term>,
     raising: Option<Raising>,
-    /// The number of the last question. It starts at random, so that no answer from before a restart matches.
+    /// The number of the last question. It starts at random, so that no answer from before a
+    /// restart matches.
     asked: u64,
 }
 

@@ -1,5 +1,6 @@
-//! Carries out a pending change of the members. The state machine remembers the members that are wanted, and Raft knows
-//! those in force. The leader goes from the one to the other step by step, each when the one before is committed.
+//! Carries out a pending change of the members. The state machine remembers the members that are
+//! wanted, and Raft knows those in force. The leader goes from the one to the other step by step,
+//! each when the one before is committed.
 
 use alloc::vec::Vec;
 
@@ -126,7 +127,8 @@ impl Members {
         }
         let step = match replica.raft.configuration().towards(target) {
             Some(step) => step,
-            // The wanted members are in force already, but the entry that ends the change must come after its request.
+            // The wanted members are in force already, but the entry that ends the change must come
+            // after its request.
             None if pending.is_some_and(|at| replica.raft.configuration_index() < at) => {
                 Step::Simple(target.clone())
             }
@@ -187,12 +189,14 @@ impl Members {
             Span(u64::MAX)
         };
         let mut due = since + limit;
-        // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
+        // One proposal is enough: it stays in this leader's log, and another leader starts its own
+        // clock.
         if due <= replica.now && replica.propose(&LogCommand::Abandon { change }) {
             self.begun = Some((change, replica.now));
             due = replica.now + limit;
         }
-        // A leader that is too busy to propose tries again in each step, and needs no timer for that.
+        // A leader that is too busy to propose tries again in each step, and needs no timer for
+        // that.
         self.give_up_at = Some(due).filter(|due| replica.now < *due);
     }
 

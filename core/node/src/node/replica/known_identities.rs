@@ -1,5 +1,5 @@
-//! The identities of the clients that wrote last. They travel with every write, mostly the same ones, so they are decoded
-//! once and then found by their bytes.
+//! The identities of the clients that wrote last. They travel with every write, mostly the same
+//! ones, so they are decoded once and then found by their bytes.
 //!
 //! This saves 30 % of the instructions of `core/benches/step.rs`.
 
@@ -30,7 +30,8 @@ pub(in crate::node) struct Known {
 }
 
 impl KnownIdentities {
-    /// Finds the identities that these bytes of a command hold, for `last`. Returns false if the bytes hold none.
+    /// Finds the identities that these bytes of a command hold, for `last`. Returns false if the
+    /// bytes hold none.
     pub(in crate::node) fn find(&mut self, encoded: &[u8]) -> bool {
         let is_same = |known: &Arc<Known>| known.encoded == encoded;
         if self.last.as_ref().is_some_and(is_same) {

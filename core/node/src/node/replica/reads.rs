@@ -45,8 +45,8 @@ impl Replica {
         self.machine.list(list, ids, self.own_bytes() as u64)
     }
 
-    /// Explains the last change of a znode, or the state of a session. A znode is explained to clients that may read
-    /// it; one that is gone, to clients that may read its nearest ancestor.
+    /// Explains the last change of a znode, or the state of a session. A znode is explained to
+    /// clients that may read it; one that is gone, to clients that may read its nearest ancestor.
     pub(in crate::node) fn explain(
         &self,
         subject: &Subject,

@@ -1,6 +1,6 @@
-//! The last changes of znodes and the last ends of sessions, as this node applied them: the source of the replies to
-//! `explain`. A ring with a limit in bytes, filled from the log alone, so that a restart fills it again as far as the
-//! log reaches. No decision depends on it.
+//! The last changes of znodes and the last ends of sessions, as this node applied them: the source
+//! of the replies to `explain`. A ring with a limit in bytes, filled from the log alone, so that a
+//! restart fills it again as far as the log reaches. No decision depends on it.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -16,8 +16,8 @@ use crate::request::{
 use crate::service::acl;
 use crate::service::command::{Applied, Change, IdleSession, LogCommand, WriteRequest};
 
-/// Entries in one chunk. Clones share chunks, and a chunk leaves memory as a whole. The first entry after a clone
-/// copies the last chunk with all its paths, so a chunk is small.
+/// Entries in one chunk. Clones share chunks, and a chunk leaves memory as a whole. The first entry
+/// after a clone copies the last chunk with all its paths, so a chunk is small.
 const CHUNK: usize = 32;
 /// Bits of a chunk's filter. With eight bits an entry, one chunk in nine is searched in vain.
 const BITS: usize = 8 * CHUNK;
@@ -319,7 +319,8 @@ fn ended_sessions(
     }
 }
 
-/// Whether a client asked for the changes of this command; they may also come with the end of its session.
+/// Whether a client asked for the changes of this command; they may also come with the end of its
+/// session.
 fn is_request(command: &LogCommand) -> bool {
     match command {
         LogCommand::Write { request, .. } => !matches!(request, WriteRequest::Close),
@@ -328,7 +329,8 @@ fn is_request(command: &LogCommand) -> bool {
     }
 }
 
-/// Calls `set` with the path of each access control list that a command has set: no event reports them.
+/// Calls `set` with the path of each access control list that a command has set: no event reports
+/// them.
 fn acls_set(command: &LogCommand, result: &Result<Response, Error>, mut set: impl FnMut(&str)) {
     let succeeded = match result {
         Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),

@@ -1,7 +1,7 @@
 //! The parts of a snapshot on their way to one peer.
 //!
-//! The peer asks for each part after it has the one before. The sender takes these requests as acknowledgements, and
-//! keeps a window of parts ahead of them.
+//! The peer asks for each part after it has the one before. The sender takes these requests as
+//! acknowledgements, and keeps a window of parts ahead of them.
 // See docs/design-rules.md#catching-up.
 
 use alloc::collections::VecDeque;
@@ -41,8 +41,8 @@ pub(super) struct Sending {
 }
 
 impl Sending {
-    /// The peer asks for the part at `cursor`. A request that acknowledges nothing means that a part was lost, and that
-    /// the peer has dropped those after it.
+    /// The peer asks for the part at `cursor`. A request that acknowledges nothing means that a
+    /// part was lost, and that the peer has dropped those after it.
     pub(super) fn pulled(&mut self, last: LogId, cursor: Bytes, replica: &Replica) {
         let now = replica.now;
         let oldest = self.in_flight.front().map_or(0, |(_, bytes)| *bytes);

@@ -39,7 +39,8 @@ struct Trio {
     forwarded_bytes: usize,
     /// The bytes of the long messages for the far member.
     far_bytes: u64,
-    /// If set, entries and snapshot parts for the far member queue on a link of 250 KB/s, which is busy until then.
+    /// If set, entries and snapshot parts for the far member queue on a link of 250 KB/s, which is
+    /// busy until then.
     narrow_link: Option<Time>,
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
@@ -206,8 +207,8 @@ impl Trio {
         self.tell(LEADER, NodeInput::PeerLost { peer: NodeId(3) });
     }
 
-    /// Makes the far member miss 200 znodes, which fill about 100 parts of the leader's snapshot, and reconnects it 80 ms
-    /// away.
+    /// Makes the far member miss 200 znodes, which fill about 100 parts of the leader's snapshot,
+    /// and reconnects it 80 ms away.
     fn with_far_member_behind() -> Self {
         let mut trio = Self::new(small_snapshots);
         trio.leave_far_member_behind();

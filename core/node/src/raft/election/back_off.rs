@@ -5,13 +5,16 @@ use crate::base::time::{Span, Time};
 use crate::config::{Flaw, MAX_REQUEST_BYTES};
 use crate::raft::{Raft, State};
 
-/// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and then sync its vote.
+/// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and
+/// then sync its vote.
 pub(super) const LONGEST: Span = Span::from_ms(4_500);
-/// Terms in a row without a leader that cause no back-off, because healthy members split their votes now and then.
+/// Terms in a row without a leader that cause no back-off, because healthy members split their
+/// votes now and then.
 const FREE_TERMS: u32 = 2;
 /// How long a disk counts as slow after a slow write.
 const SLOW_FOR: Span = Span::from_ms(20_000);
-/// How much longer members wait for each other while they copy, hash and snapshot a very long entry.
+/// How much longer members wait for each other while they copy, hash and snapshot a very long
+/// entry.
 const EXTRA_TIMEOUT: Span = Span::from_ms(1_000);
 
 #[derive(Clone)]
@@ -45,7 +48,8 @@ impl Raft {
         !self.config.has_planted_bug(Flaw::NoBackOff)
     }
 
-    /// Whether the election timer may start an election. Until its vote is durable, this node has no part in the last one.
+    /// Whether the election timer may start an election. Until its vote is durable, this node has
+    /// no part in the last one.
     pub(in crate::raft) fn is_election_over(&self) -> bool {
         self.disk.holds(self.disk.vote()) || !self.backs_off()
     }
@@ -61,8 +65,8 @@ impl Raft {
         }
     }
 
-    /// Gives the other members time to sync their votes. Their disks are probably as slow as this one; if they are
-    /// slower, the wait doubles with each election that fails.
+    /// Gives the other members time to sync their votes. Their disks are probably as slow as this
+    /// one; if they are slower, the wait doubles with each election that fails.
     fn wait_for_votes(&mut self, took: Span) {
         let is_slow = self.config.election_min < took.times(4);
         let measured = if is_slow { took.times(2) } else { Span(0) };
@@ -98,7 +102,8 @@ impl Raft {
         }
     }
 
-    /// Members will be busy with an entry of this size. That also extends the election timeout that is running.
+    /// Members will be busy with an entry of this size. That also extends the election timeout that
+    /// is running.
     pub(in crate::raft) fn expect_stalls(&mut self, bytes: u64) {
         if self.now >= self.back_off.busy_until {
             self.back_off.extra_timeout = EXTRA_TIMEOUT;

@@ -1,6 +1,7 @@
-//! Leadership transfer: the leader brings another voter up to date, then asks it to campaign at once.
-//! Meanwhile the leader refuses proposals, so that the target can catch up (Raft dissertation, section 3.10).
-//! `limits` decides when that starts, and how long each stage may take.
+//! Leadership transfer: the leader brings another voter up to date, then asks it to campaign at
+//! once. Meanwhile the leader refuses proposals, so that the target can catch up (Raft
+//! dissertation, section 3.10). `limits` decides when that starts, and how long each stage may
+//! take.
 
 pub(in crate::raft) mod limits;
 pub(in crate::raft) mod successor;
@@ -22,7 +23,8 @@ use crate::raft::{Effect, Raft, State};
 /// Round trips are compared in steps of this length, because shorter differences are noise.
 const SAME_DISTANCE: Span = Span::from_ms(5);
 
-/// A leadership transfer. It outlives the leadership, because only the next leader shows how it ended.
+/// A leadership transfer. It outlives the leadership, because only the next leader shows how it
+/// ended.
 #[derive(Clone, Copy)]
 pub(in crate::raft) struct LeadershipTransfer {
     /// The member that is to lead.
@@ -107,8 +109,8 @@ impl Raft {
         self.transfer.is_some_and(refuses) && self.is_leader()
     }
 
-    /// Gives up a leadership transfer. False if none was under way. A target that was already asked to
-    /// campaign may still win.
+    /// Gives up a leadership transfer. False if none was under way. A target that was already asked
+    /// to campaign may still win.
     pub fn cancel_transfer(&mut self, out: &mut Vec<Effect>) -> bool {
         let under_way = self.transfer.is_some();
         self.end_transfer(TransferEnd::Cancelled, out);
@@ -121,7 +123,8 @@ impl Raft {
         self.transfer.map(|transfer| (transfer.to, transfer.until))
     }
 
-    /// Begins to transfer the leadership of a leader whose disk hangs. False if no other voter could lead.
+    /// Begins to transfer the leadership of a leader whose disk hangs. False if no other voter
+    /// could lead.
     pub(in crate::raft) fn transfer_before_stepping_down(&mut self, out: &mut Vec<Effect>) -> bool {
         // Counted from the write that hangs, because this process may have been suspended too.
         let until = self.stall_due() + self.config.election_max;
@@ -177,7 +180,8 @@ impl Raft {
         }
     }
 
-    /// Asks the target to campaign once its log is complete, and repeats that with each heartbeat interval.
+    /// Asks the target to campaign once its log is complete, and repeats that with each heartbeat
+    /// interval.
     pub(in crate::raft) fn transfer_leadership(&mut self, out: &mut Vec<Effect>) {
         self.review_transfer();
         let (term, last, now) = (self.vote.term, self.log.last(), self.now);

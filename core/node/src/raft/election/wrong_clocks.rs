@@ -8,8 +8,8 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::raft::{Effect, Raft, State};
 
-/// Longest election timeouts for which a member with a wrong clock leaves the leadership to others. It also waits this
-/// long between attempts to hand over.
+/// Longest election timeouts for which a member with a wrong clock leaves the leadership to others.
+/// It also waits this long between attempts to hand over.
 const TIMEOUTS: u64 = 10;
 
 #[derive(Clone, Default)]
@@ -37,14 +37,15 @@ impl Raft {
         self.offset(id).is_some()
     }
 
-    /// The present time for timestamps and expiring znodes, corrected if this node's clock is known to be wrong.
+    /// The present time for timestamps and expiring znodes, corrected if this node's clock is known
+    /// to be wrong.
     pub(crate) fn date(&self) -> Time {
         let ahead = self.offset(self.config.id).unwrap_or(0);
         Time(self.now.0.saturating_sub_signed(ahead))
     }
 
-    /// Whether this node leaves elections to members with better clocks. It may have the only log that can win, so it
-    /// does not wait forever.
+    /// Whether this node leaves elections to members with better clocks. It may have the only log
+    /// that can win, so it does not wait forever.
     pub(in crate::raft) fn leaves_election_to_others(&self) -> bool {
         let State::Follower { leader, heard } = self.state else {
             return false;

@@ -1,5 +1,5 @@
-//! The definition of a majority, for elections, commits, heartbeat rounds and the leader's quorum check. In a
-//! joint phase a majority of each set is needed.
+//! The definition of a majority, for elections, commits, heartbeat rounds and the leader's quorum
+//! check. In a joint phase a majority of each set is needed.
 
 use alloc::vec::Vec;
 
@@ -27,8 +27,8 @@ pub(in crate::raft) enum Outcome {
 }
 
 impl<'a> Quorum<'a> {
-    /// The voters must be distinct. Without voters, as on a node that waits to be added to a cluster, nothing
-    /// is reached and no election is won.
+    /// The voters must be distinct. Without voters, as on a node that waits to be added to a
+    /// cluster, nothing is reached and no election is won.
     pub(in crate::raft) const fn new(voters: &'a [NodeId], old_voters: &'a [NodeId]) -> Self {
         Self {
             voters,
@@ -51,7 +51,8 @@ impl<'a> Quorum<'a> {
         Self { extra, ..self }
     }
 
-    /// The largest value that a majority of each set has reached, where `of` tells what a voter has reached.
+    /// The largest value that a majority of each set has reached, where `of` tells what a voter has
+    /// reached.
     pub(in crate::raft) fn reached<T: Ord + Copy + Default>(self, of: impl Fn(NodeId) -> T) -> T {
         let by = |set: &[NodeId], extra: Option<NodeId>| {
             let voters = set.iter().copied().chain(extra).map(&of);
@@ -93,8 +94,8 @@ impl<'a> Quorum<'a> {
     }
 }
 
-/// The largest value that a majority reaches. In ascending order, a majority stands at or above place (n - 1)
-/// / 2.
+/// The largest value that a majority reaches. In ascending order, a majority stands at or above
+/// place (n - 1) / 2.
 fn median<T: Ord + Copy>(values: &mut [T]) -> Option<T> {
     values.sort_unstable();
     let place = values.len().checked_sub(1)? / 2;

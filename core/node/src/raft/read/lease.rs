@@ -1,14 +1,14 @@
-//! Lease reads, off by default: a leader that a quorum has promised not to replace answers linearizable reads
-//! without a round trip. Both sides of the promise are here. Leases are only as good as the clocks, which
-//! must run alike within `NodeConfig::clock_drift_per_mille`.
+//! Lease reads, off by default: a leader that a quorum has promised not to replace answers
+//! linearizable reads without a round trip. Both sides of the promise are here. Leases are only as
+//! good as the clocks, which must run alike within `NodeConfig::clock_drift_per_mille`.
 //!
 //! ```text
 //! leader    round sent |---- lease, a little shorter ----|
 //! follower      round received |---- shortest election timeout ----|
 //! ```
 //!
-//! The follower votes for no other candidate during its interval. The lease begins earlier and is shorter, so
-//! it ends before the promise does.
+//! The follower votes for no other candidate during its interval. The lease begins earlier and is
+//! shorter, so it ends before the promise does.
 
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
@@ -57,7 +57,8 @@ impl Raft {
         let State::Leader(leadership) = &self.state else {
             return None;
         };
-        // A member that was asked to campaign may win at any time, whatever the others have promised.
+        // A member that was asked to campaign may win at any time, whatever the others have
+        // promised.
         if !self.config.lease_reads || self.transfer.is_some() || leadership.sent_timeout_now {
             return None;
         }
@@ -109,8 +110,8 @@ impl Raft {
         self.config.lease_reads
     }
 
-    /// Assumes that a promise was given just before this start. A node without a term has given none, and the
-    /// only member has no leader to give one to.
+    /// Assumes that a promise was given just before this start. A node without a term has given
+    /// none, and the only member has no leader to give one to.
     pub(in crate::raft) fn promise_at_start(&mut self) {
         let alone = self.audience().is_empty();
         if 0 < self.vote.term.0 && !alone {

@@ -1,5 +1,5 @@
-//! What a leader knows of one peer, and how entries go to it. Every pause in a stream has a release: an
-//! answer ends it, and if that was lost, the next answer to a heartbeat.
+//! What a leader knows of one peer, and how entries go to it. Every pause in a stream has a
+//! release: an answer ends it, and if that was lost, the next answer to a heartbeat.
 
 use alloc::collections::VecDeque;
 
@@ -10,8 +10,8 @@ use crate::raft::config::RaftConfig;
 use crate::raft::note::PeerState;
 use crate::raft::view::PeerView;
 
-/// How long news of a commit waits for the next entries: less than people or other machines notice, and more than a busy
-/// leader lets pass between two appends.
+/// How long news of a commit waits for the next entries: less than people or other machines notice,
+/// and more than a busy leader lets pass between two appends.
 pub(in crate::raft) const COMMIT_DELAY: Span = Span::from_ms(1);
 
 /// The longest round of a learner on the slowest supported disk: a sync of 2 s that is under way,
@@ -29,7 +29,8 @@ const SLOW_ROUND: Span = Span::from_ms(4_500);
 #[derive(Clone, Debug)]
 pub(in crate::raft) struct Progress {
     pub(in crate::raft) id: NodeId,
-    /// The last entry that is known to be durable at the peer and equal to the leader's. It never falls.
+    /// The last entry that is known to be durable at the peer and equal to the leader's. It never
+    /// falls.
     pub(in crate::raft) matched: Index,
     /// The next entry to send; above `matched`.
     pub(in crate::raft) next: Index,
@@ -38,7 +39,8 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) long_probe: Option<(Index, Index)>,
     /// The highest commit index that the peer was sent and could act on.
     pub(in crate::raft) sent_commit: Index,
-    /// The first and the last entry that clients of the peer wait for, of those that it was not told as committed.
+    /// The first and the last entry that clients of the peer wait for, of those that it was not
+    /// told as committed.
     awaited: (Index, Index),
     /// When entries were sent last, and how long after those before.
     sent_at: Time,
@@ -56,20 +58,22 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) heard: Time,
     /// The time that it takes to answer a heartbeat; `None` until it has answered one.
     pub(in crate::raft) round_trip: Option<Span>,
-    /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
+    /// When the latest round was sent that the peer has answered with a promise, which leases rest
+    /// on.
     pub(in crate::raft) promised: Time,
     /// The last entry of the snapshot that the peer catches up from, until it has all committed
     /// entries.
     pub(in crate::raft) resumes_after: Option<Index>,
     /// How a learner catches up; `None` for a voter.
     learner: Option<CatchUp>,
-    /// Since when the peer is not a member. It still gets messages for a while, to learn of its removal.
+    /// Since when the peer is not a member. It still gets messages for a while, to learn of its
+    /// removal.
     pub(in crate::raft) removed: Option<Time>,
 }
 
-/// The rounds in which a learner catches up. In each it receives what the leader's log held at the start of
-/// the round. A learner that finishes a round in less than the shortest election timeout may become a voter:
-/// it will not hold up commits for long (Raft dissertation, section 4.2.1).
+/// The rounds in which a learner catches up. In each it receives what the leader's log held at the
+/// start of the round. A learner that finishes a round in less than the shortest election timeout
+/// may become a voter: it will not hold up commits for long (Raft dissertation, section 4.2.1).
 #[derive(Clone, Copy, Debug)]
 struct CatchUp {
     goal: Index,
@@ -82,12 +86,13 @@ struct CatchUp {
 /// How entries go to a peer.
 #[derive(Clone, Debug)]
 pub(in crate::raft) enum Stream {
-    /// One append at a time, to find the last entry that both logs share. `sent` is when the unanswered one
-    /// has left completely.
+    /// One append at a time, to find the last entry that both logs share. `sent` is when the
+    /// unanswered one has left completely.
     Probe { sent: Option<Time> },
     /// Appends follow each other without waiting for answers.
     Replicate(Window),
-    /// The peer pulls a snapshot. `since` is when the snapshot was offered or a part of it last requested.
+    /// The peer pulls a snapshot. `since` is when the snapshot was offered or a part of it last
+    /// requested.
     Snapshot { last: LogId, since: Time },
 }
 
@@ -97,7 +102,8 @@ pub(in crate::raft) struct Window {
     /// Last index and encoded bytes of each append.
     appends: VecDeque<(Index, u64)>,
     bytes: u64,
-    /// Since when the oldest append waits: since it was sent, became the oldest, or was last asked about.
+    /// Since when the oldest append waits: since it was sent, became the oldest, or was last asked
+    /// about.
     since: Time,
 }
 
@@ -245,8 +251,8 @@ impl Progress {
         })
     }
 
-    /// Begins the next round of a learner that has reached the goal of this one. The leader's log ends at
-    /// `last`.
+    /// Begins the next round of a learner that has reached the goal of this one. The leader's log
+    /// ends at `last`.
     pub(in crate::raft) fn advance_catch_up(&mut self, last: Index, limit: Span, now: Time) {
         let matched = self.matched;
         if let Some(catch_up) = &mut self.learner
@@ -266,8 +272,8 @@ impl Progress {
         }
     }
 
-    /// Takes an ack: the peer's log equals the leader's up to `matched`. `reachable` says whether the next
-    /// entry is still in the leader's log. True if the peer now gets a stream of appends.
+    /// Takes an ack: the peer's log equals the leader's up to `matched`. `reachable` says whether
+    /// the next entry is still in the leader's log. True if the peer now gets a stream of appends.
     pub(in crate::raft) fn acknowledged(
         &mut self,
         matched: Index,
@@ -305,8 +311,8 @@ impl Progress {
         false
     }
 
-    /// Whether the rejection of an append after `prev` is about the appends in flight. Older ones were
-    /// overtaken.
+    /// Whether the rejection of an append after `prev` is about the appends in flight. Older ones
+    /// were overtaken.
     pub(in crate::raft) fn is_current_rejection(&self, prev: Index) -> bool {
         match self.stream {
             Stream::Probe { .. } => prev == self.next.prev() && self.matched < prev,
@@ -323,8 +329,8 @@ impl Progress {
         self.sync_time.interrupt();
     }
 
-    /// Returns to the last acknowledged entry, because appends may have been lost. The next probe waits until
-    /// the peer answers a heartbeat. True if this ends a stream of appends.
+    /// Returns to the last acknowledged entry, because appends may have been lost. The next probe
+    /// waits until the peer answers a heartbeat. True if this ends a stream of appends.
     pub(in crate::raft) fn probe_again(&mut self) -> bool {
         self.sync_time.interrupt();
         self.long_probe = None;
@@ -339,8 +345,9 @@ impl Progress {
         streams
     }
 
-    /// Whether the leader must ask this peer how far it is. The peer has just answered a heartbeat, so a
-    /// message that was not answered for `retry` counts as lost. A lost probe is simply sent again.
+    /// Whether the leader must ask this peer how far it is. The peer has just answered a heartbeat,
+    /// so a message that was not answered for `retry` counts as lost. A lost probe is simply sent
+    /// again.
     pub(in crate::raft) fn is_stuck(&mut self, retry: Span, now: Time) -> bool {
         match &mut self.stream {
             Stream::Probe { sent } => {

@@ -1,6 +1,6 @@
 //! Followers in reserve: those that a busy leader needs for no quorum get entries once these
-//! are committed, and sync several at a time. This decides only when entries are sent and written, never what is
-//! committed.
+//! are committed, and sync several at a time. This decides only when entries are sent and written,
+//! never what is committed.
 // See docs/design-rules.md#reserve.
 
 use crate::base::id::{Index, NodeId};
@@ -10,7 +10,8 @@ use crate::raft::membership::quorum::Quorum;
 use crate::raft::{Raft, State};
 
 impl Leadership {
-    /// Puts the peers with the fewest wins in reserve, as long as the leader and the others are a quorum.
+    /// Puts the peers with the fewest wins in reserve, as long as the leader and the others are a
+    /// quorum.
     fn end_race(&mut self, leader: NodeId, quorum: Quorum<'_>) {
         for wins in 0..=self.timing.race_commits() {
             for at in 0..self.peers.len() {
@@ -33,7 +34,8 @@ impl Leadership {
 }
 
 impl Raft {
-    /// Times the commits of a leader, puts followers in reserve after a race, and calls them for the next.
+    /// Times the commits of a leader, puts followers in reserve after a race, and calls them for
+    /// the next.
     pub(in crate::raft) fn review_reserve(&mut self) {
         let (limit, now, commit) = (self.config.reserve_wait, self.now, self.commit);
         let State::Leader(leadership) = &mut self.state else {
@@ -64,8 +66,8 @@ impl Raft {
         matches!(&self.state, State::Leader(it) if it.peers.iter().any(|peer| peer.is_in_reserve))
     }
 
-    /// Whether the entries up to `last` stay in memory for more to come, because all are committed without this node. Their
-    /// acks must not fill the leader's window.
+    /// Whether the entries up to `last` stay in memory for more to come, because all are committed
+    /// without this node. Their acks must not fill the leader's window.
     pub(in crate::raft) fn postpones_write(&mut self, last: Index) -> bool {
         let (config, disk) = (&self.config, &self.disk);
         let due = self.write_due.min(self.now + config.reserve_wait);
@@ -79,8 +81,8 @@ impl Raft {
         postpones
     }
 
-    /// How far the state machine applies. A node that may postpone writes does not wait for its own disk: committed entries
-    /// are durable on a quorum.
+    /// How far the state machine applies. A node that may postpone writes does not wait for its own
+    /// disk: committed entries are durable on a quorum.
     pub(crate) fn applicable(&self) -> Index {
         match self.config.reserve_wait {
             Span(0) => self.ready(),

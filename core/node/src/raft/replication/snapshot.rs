@@ -16,8 +16,8 @@ use crate::raft::message::{Message, SnapshotMeta};
 use crate::raft::{Effect, Raft, State};
 
 impl Raft {
-    /// Puts a saved snapshot of this node's own in force with the next write. Once that is durable, the log
-    /// begins at `keep_from`.
+    /// Puts a saved snapshot of this node's own in force with the next write. Once that is durable,
+    /// the log begins at `keep_from`.
     pub fn compact(&mut self, meta: SnapshotMeta, keep_from: Index) {
         let covered = self
             .snapshot
@@ -35,7 +35,8 @@ impl Raft {
         });
     }
 
-    /// Whether the log is about to be compacted up to a snapshot, so that its length says nothing about the next one.
+    /// Whether the log is about to be compacted up to a snapshot, so that its length says nothing
+    /// about the next one.
     pub fn is_cutting(&self) -> bool {
         self.disk.is_cutting()
     }
@@ -51,14 +52,15 @@ impl Raft {
         matches!(&self.state, State::Leader(leadership) if leadership.peers.iter().any(pulls))
     }
 
-    /// The entry after which responsive peers need the log to catch up from a snapshot. A peer that needs more than
-    /// `limit_bytes` does not count.
+    /// The entry after which responsive peers need the log to catch up from a snapshot. A peer that
+    /// needs more than `limit_bytes` does not count.
     pub(crate) fn catching_up_after(&self, limit_bytes: u64) -> Option<Index> {
         let State::Leader(leadership) = &self.state else {
             return None;
         };
         let needs = |peer: &Progress| {
-            // A server also keeps it for a peer that is merely slow, because a snapshot would disconnect its clients.
+            // A server also keeps it for a peer that is merely slow, because a snapshot would
+            // disconnect its clients.
             let is_streaming = self.config.lean && matches!(peer.stream, Stream::Replicate(_));
             let after = peer
                 .resumes_after
@@ -103,8 +105,9 @@ impl Raft {
             .min()
     }
 
-    /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows once that
-    /// is durable. It does not follow if the log has reached the snapshot in the meantime.
+    /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows
+    /// once that is durable. It does not follow if the log has reached the snapshot in the
+    /// meantime.
     pub fn install(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
         if self.halted {
             return;

@@ -1,17 +1,19 @@
-//! How long a leader's commits take with all followers, in a race, and then with some in reserve. This says for how long
-//! the reserve pays.
+//! How long a leader's commits take with all followers, in a race, and then with some in reserve.
+//! This says for how long the reserve pays.
 // See docs/design-rules.md#reserve.
 
 use crate::base::id::Index;
 use crate::base::time::{Span, Time};
 
-/// Commits for which all followers race, to show which are the fastest and how long a commit takes with all of them.
+/// Commits for which all followers race, to show which are the fastest and how long a commit takes
+/// with all of them.
 pub(in crate::raft) const RACE: u64 = 16;
 /// How often the length of races doubles at most, while a reserve makes commits slower.
 const DOUBLINGS: u32 = 6;
 /// Commits between two races, at most. Speeds change.
 pub(in crate::raft) const PERIOD: u64 = 512;
-/// By how many usual commits those after a race may be late in all, so that one slow sync does not end the reserve.
+/// By how many usual commits those after a race may be late in all, so that one slow sync does not
+/// end the reserve.
 const SLACK: u64 = 4;
 /// A commit that takes as long as this many usual ones waits for a member that has stalled.
 const STALLED: u64 = 4;

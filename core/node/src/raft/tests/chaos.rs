@@ -1,5 +1,6 @@
-//! Random runs with loss, repetition, reordering, partitions, crashes that tear unsynced writes, and
-//! compaction. Raft's safety properties are checked after every event, and in the end all members must agree.
+//! Random runs with loss, repetition, reordering, partitions, crashes that tear unsynced writes,
+//! and compaction. Raft's safety properties are checked after every event, and in the end all
+//! members must agree.
 
 use super::*;
 use crate::base::rng::Rng;

@@ -1,5 +1,5 @@
-//! What the dissertation says of members (chapter 4) and of reads (6.4), where neither `membership` nor
-//! `read` has the sentence by another name.
+//! What the dissertation says of members (chapter 4) and of reads (6.4), where neither `membership`
+//! nor `read` has the sentence by another name.
 
 use super::membership::{change, change_all, members, net};
 use super::paper::{append, vote};
@@ -15,8 +15,8 @@ fn servers_accept_entries_of_a_leader_that_is_not_in_their_configuration() {
     assert_eq!(net.raft(1).leader(), Some(NodeId(9)));
 }
 
-/// "A server also grants its vote to a candidate that is not part of the server's latest configuration"
-/// (4.1).
+/// "A server also grants its vote to a candidate that is not part of the server's latest
+/// configuration" (4.1).
 #[test]
 fn servers_vote_for_a_candidate_that_is_not_in_their_configuration() {
     let mut net = net(3, 3, |_| {});
@@ -67,8 +67,8 @@ fn any_server_of_either_configuration_may_lead_a_joint_phase() {
     }
 }
 
-/// "The leader saves its current commit index in a local variable readIndex. This will be used as a lower
-/// bound for the version of the state that the query operates against" (6.4, step 2).
+/// "The leader saves its current commit index in a local variable readIndex. This will be used as a
+/// lower bound for the version of the state that the query operates against" (6.4, step 2).
 #[test]
 fn a_read_sees_what_was_committed_when_it_was_asked() {
     let mut net = Net::new(3);
@@ -82,8 +82,8 @@ fn a_read_sees_what_was_committed_when_it_was_asked() {
     assert_eq!(net.raft(1).commit(), Index(4));
 }
 
-/// "The leader waits for its state machine to advance at least as far as the readIndex" (6.4, step 4): so
-/// does a follower that asked.
+/// "The leader waits for its state machine to advance at least as far as the readIndex" (6.4, step
+/// 4): so does a follower that asked.
 #[test]
 fn a_read_waits_until_what_it_must_see_can_be_applied() {
     let mut net = Net::new(3);

@@ -57,7 +57,8 @@ fn a_leader_whose_own_disk_is_behind_takes_no_more_than_the_limit() {
     net.propose(1);
 }
 
-/// While entries follow each other closely, they bring the news of earlier commits along. Nothing answers such news.
+/// While entries follow each other closely, they bring the news of earlier commits along. Nothing
+/// answers such news.
 #[test]
 fn news_of_a_commit_is_spared_while_entries_flow() {
     let mut configs: Vec<NodeConfig> = (1..=3).map(|node| config(node, 3)).collect();
@@ -112,7 +113,8 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
     );
 }
 
-/// In etcd-io/raft, before commit a370b6f, sizes that were never subtracted made proposals fail for good.
+/// In etcd-io/raft, before commit a370b6f, sizes that were never subtracted made proposals fail for
+/// good.
 #[test]
 fn what_is_committed_or_dropped_makes_room_again() {
     let mut net = with(|config| config.uncommitted_bytes = 1_000);

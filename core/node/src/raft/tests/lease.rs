@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// The length of a lease: the shortest election timeout of 200 ms on a clock that runs a tenth slower.
+/// The length of a lease: the shortest election timeout of 200 ms on a clock that runs a tenth
+/// slower.
 const LEASE: Span = Span(200_000 * 1_000 / 1_100);
 
 fn with_leases(nodes: u64, of: impl Fn(u64) -> bool) -> Net {

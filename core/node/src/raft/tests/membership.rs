@@ -6,7 +6,8 @@ use crate::members::{Member, MemberRole};
 use crate::raft::note::RoleReason;
 use crate::raft::{State, Unready};
 
-/// Nodes 1 to `nodes`. The first `voters` of them form the first configuration; the others start without one.
+/// Nodes 1 to `nodes`. The first `voters` of them form the first configuration; the others start
+/// without one.
 pub(super) fn net(voters: u64, nodes: u64, change: impl Fn(&mut NodeConfig)) -> Net {
     let of = |node| {
         let mut config = config(node, voters);
@@ -296,7 +297,8 @@ fn a_removed_leader_leads_until_the_commit_and_does_not_count_itself() {
     net.isolate(3);
     change(&mut net, 1, &members(&[2, 3], &[])).expect("it may");
     net.settle();
-    // In the joint phase, 1 and 2 are a majority of the old set, and 2 alone is no majority of the new one.
+    // In the joint phase, 1 and 2 are a majority of the old set, and 2 alone is no majority of the
+    // new one.
     assert!(net.raft(1).is_leader());
     assert!(net.raft(1).commit() < net.raft(1).configuration_index());
     net.heal();

@@ -1,6 +1,6 @@
-//! Figure 2 of the paper, sentence by sentence: state and RPCs. Where this protocol differs on purpose, a
-//! test says so. The rules for servers are in `rules`, figure 3 in `safety`, what the dissertation adds in
-//! `dissertation`.
+//! Figure 2 of the paper, sentence by sentence: state and RPCs. Where this protocol differs on
+//! purpose, a test says so. The rules for servers are in `rules`, figure 3 in `safety`, what the
+//! dissertation adds in `dissertation`.
 
 use super::*;
 
@@ -122,8 +122,8 @@ fn the_first_index_of_the_log_is_1() {
     assert_eq!(net.raft(1).last(), id(1, 1));
 }
 
-/// In the paper it begins at 0 after each start. Here it begins at what was noted down as committed, which
-/// is committed still.
+/// In the paper it begins at 0 after each start. Here it begins at what was noted down as
+/// committed, which is committed still.
 #[test]
 fn commit_index_begins_at_0_and_increases_monotonically() {
     let mut net = Net::new(3);
@@ -195,8 +195,8 @@ fn append_entries_may_carry_more_than_one_entry() {
     assert!(matches!(net.sent(1, 2)[..], [one] if carries(one)));
 }
 
-/// In the paper an empty append is the heartbeat. Here heartbeats are messages of their own, without an entry
-/// before them, so that they never wait behind data.
+/// In the paper an empty append is the heartbeat. Here heartbeats are messages of their own,
+/// without an entry before them, so that they never wait behind data.
 #[test]
 fn append_entries_is_no_heartbeat_here() {
     let mut net = Net::new(3);

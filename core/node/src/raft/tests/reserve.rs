@@ -25,7 +25,8 @@ fn raced(nodes: u64, slow: &[u64]) -> Net {
     net
 }
 
-/// Commits an entry in this time, with the disks of `slow` last. Returns the followers that got it at once.
+/// Commits an entry in this time, with the disks of `slow` last. Returns the followers that got it
+/// at once.
 fn write(net: &mut Net, takes: Span, slow: &[u64]) -> Vec<u64> {
     let entry = net.propose(1);
     net.deliver();

@@ -1,13 +1,13 @@
-//! Figure 2 of the paper, sentence by sentence: the rules for servers. Where this protocol differs on
-//! purpose, a test says so.
+//! Figure 2 of the paper, sentence by sentence: the rules for servers. Where this protocol differs
+//! on purpose, a test says so.
 
 use super::paper::{append, heartbeat, pre_vote, vote, vote_reply};
 use super::*;
 
 // Rules for all servers.
 
-/// In the paper every committed entry is applied. Here the entry must be durable on this node too, so that a
-/// restart does not undo it.
+/// In the paper every committed entry is applied. Here the entry must be durable on this node too,
+/// so that a restart does not undo it.
 #[test]
 fn all_servers_apply_what_is_committed_in_order() {
     let mut net = Net::new(3);
@@ -128,8 +128,8 @@ fn followers_that_grant_a_vote_put_their_own_election_off() {
     assert_eq!(net.raft(1).deadline(), due + Span::from_ms(100));
 }
 
-/// In the paper the term rises at once. Here a node asks for pre-votes first (Raft dissertation, section
-/// 9.6).
+/// In the paper the term rises at once. Here a node asks for pre-votes first (Raft dissertation,
+/// section 9.6).
 #[test]
 fn followers_become_candidates_when_they_hear_no_leader() {
     let mut net = Net::new(3);
@@ -345,7 +345,8 @@ fn leaders_commit_what_a_majority_holds() {
 
 #[test]
 fn leaders_count_only_entries_of_their_own_term() {
-    // Figure 8: entry 2 of term 2 is on a majority, and yet not committed until term 4 has one there.
+    // Figure 8: entry 2 of term 2 is on a majority, and yet not committed until term 4 has one
+    // there.
     let mut net = Net::with_logs(&[(3, &[1, 2]), (3, &[1, 2]), (3, &[1])]);
     net.configs.values_mut().for_each(|c| c.append_bytes = 24);
     (1..=3).for_each(|node| net.restart(node));

@@ -1,5 +1,5 @@
-//! The five properties of figure 3 of the paper, each alone, after every event of chaotic runs: loss,
-//! repeats, reordering, partitions, crashes that tear unsynced writes, cut logs.
+//! The five properties of figure 3 of the paper, each alone, after every event of chaotic runs:
+//! loss, repeats, reordering, partitions, crashes that tear unsynced writes, cut logs.
 
 use super::chaos::Chaos;
 use super::*;
@@ -7,8 +7,8 @@ use super::*;
 const SEEDS: u64 = 24;
 const EVENTS: u32 = 2_500;
 
-/// Runs chaos and looks after every event with what `of` gives for each run. Returns what the looks add up
-/// to, so that a property of nothing is noticed.
+/// Runs chaos and looks after every event with what `of` gives for each run. Returns what the looks
+/// add up to, so that a property of nothing is noticed.
 fn always<Look: FnMut(&Net) -> u64>(of: impl Fn() -> Look) -> u64 {
     let mut sum = 0;
     for seed in 1_000..1_000 + SEEDS {
@@ -78,8 +78,8 @@ fn leader_append_only() {
     assert!(appended > 100, "{appended} entries");
 }
 
-/// "If two logs contain an entry with the same index and term, then the logs are identical in all entries up
-/// through the given index."
+/// "If two logs contain an entry with the same index and term, then the logs are identical in all
+/// entries up through the given index."
 #[test]
 fn log_matching() {
     let compared = always(|| {
@@ -111,8 +111,8 @@ fn log_matching() {
     assert!(compared > 10_000, "{compared} entries");
 }
 
-/// "If a log entry is committed in a given term, then that entry will be present in the logs of the leaders
-/// for all higher-numbered terms."
+/// "If a log entry is committed in a given term, then that entry will be present in the logs of the
+/// leaders for all higher-numbered terms."
 #[test]
 fn leader_completeness() {
     let found = always(|| {
@@ -145,8 +145,8 @@ fn leader_completeness() {
     assert!(found > 1_000, "{found} entries");
 }
 
-/// "If a server has applied a log entry at a given index to its state machine, no other server will ever
-/// apply a different log entry for the same index."
+/// "If a server has applied a log entry at a given index to its state machine, no other server will
+/// ever apply a different log entry for the same index."
 #[test]
 fn state_machine_safety() {
     let applied = always(|| {

@@ -1,4 +1,5 @@
-//! What the Raft paper leaves to the implementation: disks, pauses, late messages, snapshots and restarts.
+//! What the Raft paper leaves to the implementation: disks, pauses, late messages, snapshots and
+//! restarts.
 
 use super::*;
 
@@ -260,7 +261,8 @@ fn a_late_answer_to_an_earlier_pre_vote_does_not_count() {
 
 #[test]
 fn a_node_with_a_higher_term_and_a_short_log_comes_back() {
-    // Node 3 has raised its term alone. Without answers to old terms it could neither win nor follow.
+    // Node 3 has raised its term alone. Without answers to old terms it could neither win nor
+    // follow.
     let mut net = Net::with_logs(&[(2, &[1, 2]), (2, &[1, 2]), (8, &[1])]);
     net.isolate(3);
     net.elect(1);

@@ -1,5 +1,5 @@
-//! A fingerprint of the state that determines future behaviour. It leaves out clocks, randomness and
-//! identifiers, so that a search can tell states apart.
+//! A fingerprint of the state that determines future behaviour. It leaves out clocks, randomness
+//! and identifiers, so that a search can tell states apart.
 
 use crate::base::hash;
 use crate::base::id::NodeId;

@@ -1,5 +1,5 @@
-//! Finds expired znodes: containers that lost their last child, and znodes whose time to live has passed. The
-//! caller passes the time in, and proposes their deletion.
+//! Finds expired znodes: containers that lost their last child, and znodes whose time to live has
+//! passed. The caller passes the time in, and proposes their deletion.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -49,8 +49,8 @@ pub(crate) struct Slice {
 }
 
 impl Machine {
-    /// Looks at up to `many` containers and znodes with a time to live. Returns the expired ones, and the
-    /// position at which to go on; `None` after the last znode.
+    /// Looks at up to `many` containers and znodes with a time to live. Returns the expired ones,
+    /// and the position at which to go on; `None` after the last znode.
     #[must_use]
     pub fn expired_znodes(
         &self,
@@ -73,8 +73,8 @@ impl Machine {
         (first < CONTAINER).then_some(first)
     }
 
-    /// As `expired_znodes`, but stops before the expired znodes need more than `limit_bytes` in a command. The first one
-    /// is always taken.
+    /// As `expired_znodes`, but stops before the expired znodes need more than `limit_bytes` in a
+    /// command. The first one is always taken.
     pub(crate) fn expired_within(
         &self,
         from: Option<Cursor>,

@@ -14,7 +14,8 @@ use crate::service::session::Session;
 use crate::service::stored::StoredStat;
 use crate::service::tree::record::{FIRST_TTL_LIKE, Record, is_ttl_like};
 
-/// The name of the change that carries a mirror's sessions. No znode has it, because it is not a path.
+/// The name of the change that carries a mirror's sessions. No znode has it, because it is not a
+/// path.
 const SESSIONS: &str = "sessions";
 /// The distance between the ids that one log entry may give a session. Indexes stay below it.
 const ID_STRIDE: u64 = 1 << 58;
@@ -23,7 +24,8 @@ const ID_STRIDE: u64 = 1 << 58;
 pub type ImportedSession = (SessionId, u32);
 
 impl MirroredChange {
-    /// ZooKeeper's sessions, for the request that ends a mirror. See [`Machine::can_import_sessions`].
+    /// ZooKeeper's sessions, for the request that ends a mirror. See
+    /// [`Machine::can_import_sessions`].
     #[must_use]
     pub fn sessions(sessions: &[ImportedSession]) -> Self {
         let mut data = Vec::with_capacity(sessions.len() * 12);
@@ -75,8 +77,9 @@ impl Machine {
         }
     }
 
-    /// Makes the znodes of sessions ephemeral, which were taken for TTL znodes. None of them can be a real one:
-    /// ZooKeeper allows TTLs only with server ids below 255, and only higher ones give such session ids.
+    /// Makes the znodes of sessions ephemeral, which were taken for TTL znodes. None of them can be
+    /// a real one: ZooKeeper allows TTLs only with server ids below 255, and only higher ones give
+    /// such session ids.
     fn claim_znodes(&mut self) {
         let is_owned = |path: &&str| {
             let owner = self.tree.get(path).map(|znode| znode.open().0.owner);
@@ -124,7 +127,8 @@ impl Machine {
         }
     }
 
-    /// The id for the session that this entry opens: its index, unless an imported session has that.
+    /// The id for the session that this entry opens: its index, unless an imported session has
+    /// that.
     pub(super) fn free_id(&self, index: Index) -> SessionId {
         let mut id = SessionId(index.0);
         while self.session(id).is_some() {
@@ -134,7 +138,8 @@ impl Machine {
     }
 }
 
-/// The password that ZooKeeper gives a session: the first bytes of `java.util.Random`, seeded with the id and a constant.
+/// The password that ZooKeeper gives a session: the first bytes of `java.util.Random`, seeded with
+/// the id and a constant.
 pub(crate) fn password(session: SessionId) -> Password {
     const MULTIPLIER: u64 = 0x5_DEEC_E66D;
     let mut state = session.0 ^ 0xB341_5C00 ^ MULTIPLIER;

@@ -21,7 +21,8 @@ pub struct Members {
     pub(super) settled: Configuration,
     pub(super) version: Index,
     pub(super) pending: Option<Pending>,
-    /// The numbers that were removed and not added again, in ascending order. Snapshots store them as an item of their own.
+    /// The numbers that were removed and not added again, in ascending order. Snapshots store them
+    /// as an item of their own.
     #[serde(skip)]
     pub(crate) removed: Vec<NodeId>,
 }
@@ -37,8 +38,8 @@ pub struct Pending {
 }
 
 impl Machine {
-    /// This state as the beginning of a new cluster, whose only member this is. The entry at `index` is the last one that
-    /// the state includes.
+    /// This state as the beginning of a new cluster, whose only member this is. The entry at
+    /// `index` is the last one that the state includes.
     #[must_use]
     pub fn taken_over_by(mut self, member: Member, index: Index, stamp: Time) -> Self {
         // The members that are lost were not removed, and may join again by themselves.
@@ -173,8 +174,8 @@ mod tests {
         Configuration::new(members.members().iter().map(with_replica).collect())
     }
 
-    /// The state after the members have changed from 1, 2 and 3 to each of these, as read back from its snapshot, and the
-    /// snapshot's format version.
+    /// The state after the members have changed from 1, 2 and 3 to each of these, as read back from
+    /// its snapshot, and the snapshot's format version.
     fn after(features: u32, changes: &[&[u64]]) -> (Machine, u8) {
         let mut machine = Machine::new();
         let init = LogCommand::Init {

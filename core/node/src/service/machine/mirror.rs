@@ -1,4 +1,5 @@
-//! A cluster that mirrors a ZooKeeper: its znodes are those of ZooKeeper, with the same Stat, and clients only read them.
+//! A cluster that mirrors a ZooKeeper: its znodes are those of ZooKeeper, with the same Stat, and
+//! clients only read them.
 
 use alloc::vec::Vec;
 
@@ -29,7 +30,8 @@ impl Machine {
         self.mirror_version().is_some()
     }
 
-    /// The version of `path::MIRROR`, if that is the mark of a mirror: a client's znode of this path has a `czxid`.
+    /// The version of `path::MIRROR`, if that is the mark of a mirror: a client's znode of this
+    /// path has a `czxid`.
     #[must_use]
     pub fn mirror_version(&self) -> Option<i32> {
         if self.features() < MIRROR {

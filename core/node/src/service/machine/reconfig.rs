@@ -1,4 +1,5 @@
-//! Changes of the members: the state machine checks a change and remembers it, and the leader carries it out.
+//! Changes of the members: the state machine checks a change and remembers it, and the leader
+//! carries it out.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -73,8 +74,8 @@ impl Machine {
         }
     }
 
-    /// Notes that the configuration in the entry at `index` is committed. This finishes the pending change if
-    /// the configuration is its target.
+    /// Notes that the configuration in the entry at `index` is committed. This finishes the pending
+    /// change if the configuration is its target.
     pub fn configured(
         &mut self,
         moment: (Index, u64),
@@ -105,7 +106,8 @@ impl Machine {
         self.open_znode(path::CONFIG, Acl::WRITE, ids) != Err(Error::NoAuth)
     }
 
-    /// Whether the feature level allows a member with this number. Earlier versions refuse all above 255.
+    /// Whether the feature level allows a member with this number. Earlier versions refuse all
+    /// above 255.
     #[must_use]
     pub fn allows_member(&self, id: NodeId) -> bool {
         id.0 <= 255 || ANY_ID_LEVEL <= self.features()
@@ -144,8 +146,8 @@ impl Machine {
         self.reconfigure(index, asker, request.version, change.as_ref(), may)
     }
 
-    /// Checks a change in ZooKeeper's order, with one exception: a client without the permission is refused
-    /// before any wait for a quorum.
+    /// Checks a change in ZooKeeper's order, with one exception: a client without the permission is
+    /// refused before any wait for a quorum.
     pub(super) fn reconfigure(
         &mut self,
         index: Index,

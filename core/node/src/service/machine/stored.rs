@@ -1,4 +1,5 @@
-//! A state made of stored znodes, and the stored znodes of a state, for programs that read or write ZooKeeper's files.
+//! A state made of stored znodes, and the stored znodes of a state, for programs that read or write
+//! ZooKeeper's files.
 
 use crate::base::id::SessionId;
 use crate::service::machine::{Constants, FIRST_LEVEL, Machine};
@@ -6,8 +7,9 @@ use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{Facts, Record, Znode};
 
 impl Machine {
-    /// The state of a cluster that begins with these znodes. The znodes of the system are there without being named.
-    /// `secret` is the key of session passwords, and `max_depth` limits the paths of later znodes.
+    /// The state of a cluster that begins with these znodes. The znodes of the system are there
+    /// without being named. `secret` is the key of session passwords, and `max_depth` limits the
+    /// paths of later znodes.
     pub fn of_stored<'a>(
         secret: [u8; 32],
         max_depth: u32,

@@ -20,8 +20,8 @@ mod quota;
 mod sessions;
 mod total;
 
-/// A machine with a log. Each command gets the next index, and a timestamp one second later. Index 1 is the
-/// initialisation; 2 and 3 open the sessions "2" and "3".
+/// A machine with a log. Each command gets the next index, and a timestamp one second later. Index
+/// 1 is the initialisation; 2 and 3 open the sessions "2" and "3".
 struct Log {
     machine: Machine,
     index: Index,
@@ -102,8 +102,8 @@ impl Log {
         })
     }
 
-    /// Runs a line such as `create -es /a-`, for session 2 or, after `3>`, for another session. Returns the
-    /// result, followed by the changes.
+    /// Runs a line such as `create -es /a-`, for session 2 or, after `3>`, for another session.
+    /// Returns the result, followed by the changes.
     fn line(&mut self, line: &str) -> String {
         let (session, line) = match line.split_once("> ") {
             Some((session, rest)) => (SessionId(session.parse().unwrap()), rest),
@@ -281,7 +281,8 @@ fn check(lines: &[(&str, &str)]) {
     check_state(&log.machine);
 }
 
-/// Checks that the digest matches the state, and that the state comes back from snapshot parts of any size.
+/// Checks that the digest matches the state, and that the state comes back from snapshot parts of
+/// any size.
 fn check_state(machine: &Machine) {
     for limit_bytes in [1, 100, 1 << 20] {
         let mut rebuild = Rebuild::new();

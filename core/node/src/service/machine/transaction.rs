@@ -1,5 +1,5 @@
-//! The operations on znodes, with ZooKeeper's order of errors. One transaction is one log entry: all its
-//! changes share a zxid and a time.
+//! The operations on znodes, with ZooKeeper's order of errors. One transaction is one log entry:
+//! all its changes share a zxid and a time.
 
 mod extensions;
 
@@ -39,11 +39,11 @@ pub(super) struct Transaction<'a> {
     verdicts: RefCell<Verdicts>,
     /// The greatest number of elements in a path.
     pub(super) max_depth: u32,
-    /// The steps that undo a multi. A single operation needs none: it changes nothing before it is sure to
-    /// succeed.
+    /// The steps that undo a multi. A single operation needs none: it changes nothing before it is
+    /// sure to succeed.
     journal: Option<Vec<Undo>>,
-    /// New metadata by path, which a transaction of many operations writes at its end. Each write copies and hashes the
-    /// znode's data, which a parent must not pay for every child.
+    /// New metadata by path, which a transaction of many operations writes at its end. Each write
+    /// copies and hashes the znode's data, which a parent must not pay for every child.
     deferred: Option<BTreeMap<String, Facts>>,
     /// What this transaction has left of [`MAX_REMOVED`].
     removable: u32,
@@ -131,8 +131,9 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    /// Runs all operations or none; each sees the changes of those before. After a failure the results are
-    /// errors: `Error::Ok` before the failed operation, `RuntimeInconsistency` after it.
+    /// Runs all operations or none; each sees the changes of those before. After a failure the
+    /// results are errors: `Error::Ok` before the failed operation, `RuntimeInconsistency` after
+    /// it.
     pub(super) fn multi(self, ops: &[Op]) -> Response {
         self.znode_multi(&Vec::from_iter(ops.iter().map(ZnodeOp::from)))
     }
@@ -185,7 +186,8 @@ impl<'a> Transaction<'a> {
         Some((data, stat))
     }
 
-    /// Deletes the ephemeral znodes of sessions that have ended, those of each in byte order of their paths.
+    /// Deletes the ephemeral znodes of sessions that have ended, those of each in byte order of
+    /// their paths.
     pub(super) fn end_sessions(mut self, sessions: &[SessionId]) {
         self.deferred = Some(BTreeMap::new());
         for session in sessions {
@@ -277,7 +279,8 @@ impl<'a> Transaction<'a> {
         })
     }
 
-    /// Deletes expired znodes, except those that were replaced or changed since the leader found them.
+    /// Deletes expired znodes, except those that were replaced or changed since the leader found
+    /// them.
     pub(super) fn clean(mut self, znodes: &[ExpiredZnode]) {
         self.deferred = Some(BTreeMap::new());
         znodes.iter().for_each(|znode| self.clean_one(znode));
@@ -465,7 +468,8 @@ impl<'a> Transaction<'a> {
         self.changed(EventKind::NodeChildrenChanged, parent_path, parent_acl);
     }
 
-    /// The nearest quota above a path: its limits, the usage, and the path of the znode that holds the usage.
+    /// The nearest quota above a path: its limits, the usage, and the path of the znode that holds
+    /// the usage.
     fn quota(&self, path: &str) -> Option<(Limits, Usage, String)> {
         if !self.tree.has_quotas() {
             return None;

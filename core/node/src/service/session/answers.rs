@@ -1,5 +1,6 @@
-//! The replies to a session's numbered changes, which the session keeps until the client has received them.
-//! They are part of the replicated state, so every server answers a repeated change alike.
+//! The replies to a session's numbered changes, which the session keeps until the client has
+//! received them. They are part of the replicated state, so every server answers a repeated change
+//! alike.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -43,8 +44,9 @@ struct Kept {
     answer: Answer,
 }
 
-/// A result as it is kept. `Response` can nest, and bytes of a snapshot must not; so this type repeats the
-/// few variants that a change can have, and `Response` keeps its recursive `Multi`, which programs match.
+/// A result as it is kept. `Response` can nest, and bytes of a snapshot must not; so this type
+/// repeats the few variants that a change can have, and `Response` keeps its recursive `Multi`,
+/// which programs match.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 enum Answer {
     One(Result<Part, Error>),

@@ -1,5 +1,5 @@
-//! The leader's own deadlines of sessions. Deadlines are not replicated: a new leader gives every session its
-//! full timeout, less the silence that the log proves.
+//! The leader's own deadlines of sessions. Deadlines are not replicated: a new leader gives every
+//! session its full timeout, less the silence that the log proves.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -10,8 +10,8 @@ use crate::base::time::{Span, Time};
 
 /// The moment at which each session expires, as the leader sees it.
 ///
-/// A heartbeat moves only the session's own deadline. The queue is corrected when the session's entry comes
-/// up, so that a heartbeat costs one lookup.
+/// A heartbeat moves only the session's own deadline. The queue is corrected when the session's
+/// entry comes up, so that a heartbeat costs one lookup.
 #[derive(Clone, Default, Debug)]
 pub struct Deadlines {
     sessions: BTreeMap<SessionId, Deadline>,
@@ -67,8 +67,8 @@ impl Deadlines {
         self.queue.insert((at, session));
     }
 
-    /// Gives a session its full timeout from `now`, also after it was reported as due. Unknown sessions are
-    /// ignored.
+    /// Gives a session its full timeout from `now`, also after it was reported as due. Unknown
+    /// sessions are ignored.
     pub fn touch(&mut self, now: Time, session: SessionId) {
         let Some(deadline) = self.sessions.get_mut(&session) else {
             return;
@@ -110,8 +110,8 @@ impl Deadlines {
         }
     }
 
-    /// The sessions whose deadline has passed, in the order of their deadlines. Each session is reported
-    /// once, until `touch` or `arm` gives it a new deadline.
+    /// The sessions whose deadline has passed, in the order of their deadlines. Each session is
+    /// reported once, until `touch` or `arm` gives it a new deadline.
     pub fn due(&mut self, now: Time) -> Vec<SessionId> {
         let mut due = Vec::new();
         while let Some(&(queued, session)) = self.queue.first() {
@@ -147,7 +147,8 @@ impl Deadlines {
         Some((now + deadline.timeout).since(deadline.at))
     }
 
-    /// Whether the session's deadline has passed. The leader checks this again before it closes a session.
+    /// Whether the session's deadline has passed. The leader checks this again before it closes a
+    /// session.
     #[must_use]
     pub fn is_overdue(&self, now: Time, session: SessionId) -> bool {
         self.sessions

@@ -1,8 +1,8 @@
-//! The access control lists of the znodes. Many znodes share a list, so each list is stored once, and znodes
-//! refer to it by number.
+//! The access control lists of the znodes. Many znodes share a list, so each list is stored once,
+//! and znodes refer to it by number.
 //!
-//! Number 0 is `world:anyone` with all permissions, and is not stored. A list without znodes stays until
-//! `sweep`, so that a multi can be undone.
+//! Number 0 is `world:anyone` with all permissions, and is not stored. A list without znodes stays
+//! until `sweep`, so that a multi can be undone.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -56,7 +56,8 @@ impl Acls {
         }
     }
 
-    /// The number of a list. A new list gets the number above the highest one, so that all members agree.
+    /// The number of a list. A new list gets the number above the highest one, so that all members
+    /// agree.
     pub(crate) fn number(&mut self, list: &[Acl]) -> u32 {
         if acl::is_open(list) {
             return OPEN;
@@ -181,8 +182,8 @@ impl Acls {
         free
     }
 
-    /// The number above the highest one, found by binary search, because the map has no access to its last
-    /// item.
+    /// The number above the highest one, found by binary search, because the map has no access to
+    /// its last item.
     fn above_all(&self) -> u32 {
         let (mut low, mut high) = (1, u32::MAX);
         while low < high {

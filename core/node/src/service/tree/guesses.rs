@@ -1,5 +1,6 @@
-//! Guesses of where znodes lie in the map. Clients ask for the same znodes again and again, and a right guess saves the
-//! search. A wrong one costs a look at another znode. Small trees are searched as fast, and have no guesses.
+//! Guesses of where znodes lie in the map. Clients ask for the same znodes again and again, and a
+//! right guess saves the search. A wrong one costs a look at another znode. Small trees are
+//! searched as fast, and have no guesses.
 //!
 //! This saves 6 % of the instructions of `core/benches/step.rs`, which writes to 1,000 znodes.
 
@@ -11,15 +12,15 @@ use crate::base::map::Position;
 
 /// How many places are kept: as many as fit into the processor's first cache.
 const GUESSES: usize = 4_096;
-/// The bits of a place in the six levels from the root on: a deeper tree would not fit into memory. The bits above them are
-/// of the path's hash.
+/// The bits of a place in the six levels from the root on: a deeper tree would not fit into memory.
+/// The bits above them are of the path's hash.
 const PLACE_BITS: u32 = 36;
 
 /// The znodes of a tree that gets guesses: more than one page of the map.
 const LARGE: usize = 64;
 
-/// The last place for each hash of a path; empty for a small tree. Clones share them: a place that is right for one version of the tree is mostly
-/// right for the next.
+/// The last place for each hash of a path; empty for a small tree. Clones share them: a place that
+/// is right for one version of the tree is mostly right for the next.
 #[derive(Clone, Default)]
 pub(super) struct Guesses(Arc<[AtomicU64]>);
 

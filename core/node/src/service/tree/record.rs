@@ -1,15 +1,15 @@
 //! One znode, packed into bytes: its key, its counters and its data.
 //!
-//! A snapshot carries the same bytes, and the digest hashes them, so the layout is frozen with the snapshot
-//! format.
+//! A snapshot carries the same bytes, and the digest hashes them, so the layout is frozen with the
+//! snapshot format.
 //!
 //! ```text
 //! depth  path length  path  czxid  mzxid-czxid  pzxid-czxid  ctime  mtime-ctime
 //! version  counter  children  aversion  owner  acl  data length + 1, or 0 for null  data
 //! ```
 //!
-//! All numbers are LEB128. Differences wrap around, and 32-bit numbers are taken as unsigned. From feature level 3 on, bit 32
-//! of `acl` is [`Facts::has_ttl_like_session`].
+//! All numbers are LEB128. Differences wrap around, and 32-bit numbers are taken as unsigned. From
+//! feature level 3 on, bit 32 of `acl` is [`Facts::has_ttl_like_session`].
 
 use alloc::sync::Arc;
 
@@ -38,15 +38,17 @@ pub(crate) struct Facts {
     pub(crate) ctime_ms: u64,
     pub(crate) mtime_ms: u64,
     pub(crate) version: i32,
-    /// The number of children that were ever created below the znode: the source of sequence numbers.
+    /// The number of children that were ever created below the znode: the source of sequence
+    /// numbers.
     pub(crate) counter: i32,
     pub(crate) num_children: u32,
     pub(crate) aversion: i32,
-    /// The owner in ZooKeeper's form, which also says when the znode is deleted: 0, the session of an
-    /// ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of a
-    /// time to live.
+    /// The owner in ZooKeeper's form, which also says when the znode is deleted: 0, the session of
+    /// an ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of a time to
+    /// live.
     pub(crate) owner: SessionId,
-    /// Whether `owner` is a session although it has the form of a time to live. Only imported sessions have such ids.
+    /// Whether `owner` is a session although it has the form of a time to live. Only imported
+    /// sessions have such ids.
     pub(crate) has_ttl_like_session: bool,
     /// The number of the access control list; 0 is `world:anyone` with all permissions.
     pub(crate) acl: u32,
@@ -61,7 +63,8 @@ pub(crate) enum Lifetime {
     Ephemeral(SessionId),
     /// The znode is deleted after its last child.
     Container,
-    /// The znode is deleted when it has no children and its data is older than this, in milliseconds.
+    /// The znode is deleted when it has no children and its data is older than this, in
+    /// milliseconds.
     Ttl(u64),
 }
 
@@ -119,8 +122,8 @@ impl Facts {
         }
     }
 
-    /// The Stat, as ZooKeeper shows it. `cversion` counts creates and deletes of children; only creates are
-    /// stored, and the deletes follow from the number of children.
+    /// The Stat, as ZooKeeper shows it. `cversion` counts creates and deletes of children; only
+    /// creates are stored, and the deletes follow from the number of children.
     pub(crate) fn stat(&self, data: Option<&[u8]>) -> Stat {
         let num_children = self.num_children as i32;
         Stat {
@@ -133,8 +136,8 @@ impl Facts {
             aversion: self.aversion,
             ephemeral_owner: match self.lifetime() {
                 Lifetime::Ephemeral(session) => session,
-                // Clients see no owner: the mark of a container would be taken for a session (ClickHouse PR
-                // 108908).
+                // Clients see no owner: the mark of a container would be taken for a session
+                // (ClickHouse PR 108908).
                 _ => SessionId(0),
             },
             data_length: data.map_or(0, |data| i32::try_from(data.len()).unwrap_or(i32::MAX)),
@@ -261,7 +264,8 @@ pub(crate) fn key(path: &str) -> Key<'_> {
     }
 }
 
-/// A znode in the list of znodes with one owner: a session, the mark of containers, or a time to live.
+/// A znode in the list of znodes with one owner: a session, the mark of containers, or a time to
+/// live.
 #[derive(Clone, Debug)]
 pub(crate) struct Owned {
     /// See [`Facts::index_key`].

@@ -1,9 +1,9 @@
-//! The latest changes of the tree, as one node applied them. With them a client that reconnects catches up on
-//! the changes that its persistent watches missed. The history has a limit in bytes, and drops the oldest
-//! changes.
+//! The latest changes of the tree, as one node applied them. With them a client that reconnects
+//! catches up on the changes that its persistent watches missed. The history has a limit in bytes,
+//! and drops the oldest changes.
 //!
-//! Changes are packed: each records its difference from the change before, which is mostly a neighbour's.
-//! This takes a tenth of the memory of structs with a path each.
+//! Changes are packed: each records its difference from the change before, which is mostly a
+//! neighbour's. This takes a tenth of the memory of structs with a path each.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -34,9 +34,9 @@ pub(crate) struct History {
     path: String,
 }
 
-/// Some packed changes. Each holds the distance to the previous zxid, the kind, the number of its access
-/// control list in `lists` (0 for none), the length of the beginning that it shares with the previous path,
-/// the length of the rest, and the rest.
+/// Some packed changes. Each holds the distance to the previous zxid, the kind, the number of its
+/// access control list in `lists` (0 for none), the length of the beginning that it shares with the
+/// previous path, the length of the rest, and the rest.
 ///
 /// Numbers are LEB128. Before the first change stand zxid 0 and an empty path.
 #[derive(Clone, Default)]
@@ -61,8 +61,8 @@ impl History {
         }
     }
 
-    /// Continues at `to` after an installed snapshot. The changes in between are unknown, so the history
-    /// begins anew.
+    /// Continues at `to` after an installed snapshot. The changes in between are unknown, so the
+    /// history begins anew.
     pub(crate) fn jump(&mut self, to: Index) {
         *self = Self::new(to, self.limit);
     }
@@ -72,7 +72,8 @@ impl History {
         if self.pieces.back().is_none_or(|piece| piece.count == PIECE) {
             let mut next = Piece::default();
             if let Some(full) = self.pieces.back_mut() {
-                // The full piece keeps a copy without spare room, and the next one gets the memory that has grown.
+                // The full piece keeps a copy without spare room, and the next one gets the memory
+                // that has grown.
                 let full = &mut Arc::make_mut(full).packed;
                 let exact = full.clone();
                 next.packed = mem::replace(full, exact);

@@ -1,5 +1,5 @@
-//! The JSON texts as types of their own, so that the names in the text do not depend on the names in the
-//! program.
+//! The JSON texts as types of their own, so that the names in the text do not depend on the names
+//! in the program.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -227,7 +227,8 @@ impl Mode {
         }
     }
 
-    /// The opposite of `of`. Only a mode with a time to live takes `ttl_ms`, and is `None` without it.
+    /// The opposite of `of`. Only a mode with a time to live takes `ttl_ms`, and is `None` without
+    /// it.
     pub(super) fn read(self, ttl_ms: &mut Option<u64>) -> Option<CreateMode> {
         Some(match self {
             Self::Persistent => CreateMode::Persistent,
@@ -527,7 +528,8 @@ impl<'de> Deserialize<'de> for Decimal {
     }
 }
 
-/// Bytes, written as text if they are UTF-8 and else in base64. Both forms are read, and so is a plain text.
+/// Bytes, written as text if they are UTF-8 and else in base64. Both forms are read, and so is a
+/// plain text.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Data(pub(super) Bytes);
 

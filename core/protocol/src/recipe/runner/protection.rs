@@ -9,7 +9,8 @@ use crate::request::{Acl, Op, Request};
 /// How a client protects the znodes of its recipes.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub enum Protection {
-    /// The client has no credentials. They inherit their ACL, or are open if the server cannot do that.
+    /// The client has no credentials. They inherit their ACL, or are open if the server cannot do
+    /// that.
     #[default]
     Open,
     /// They inherit their ACL, or are refused if the server cannot do that.

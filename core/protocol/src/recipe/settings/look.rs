@@ -14,8 +14,8 @@ use crate::request::{Error, List, Listed, Read, ReadKind, Request, Response, Sta
 /// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
-    /// The number of updates so far. Direct edits of a key's znode count as one, from the moment that
-    /// they make an update for this version fail.
+    /// The number of updates so far. Direct edits of a key's znode count as one, from the moment
+    /// that they make an update for this version fail.
     pub version: i32,
     /// The zxid of the last update.
     pub zxid: Index,

@@ -1,7 +1,7 @@
-//! Draws a run as one picture (SVG). Each member and client has a lane down the page, and each message an
-//! arrow from the row where it was sent to the row where it arrived. Rows follow each other event by event,
-//! not by the clock, so that all have room; times stand at the left. The title of an arrow tells the content
-//! of its message.
+//! Draws a run as one picture (SVG). Each member and client has a lane down the page, and each
+//! message an arrow from the row where it was sent to the row where it arrived. Rows follow each
+//! other event by event, not by the clock, so that all have room; times stand at the left. The
+//! title of an arrow tells the content of its message.
 
 use alloc::format;
 use alloc::string::{String, ToString};

@@ -1,6 +1,7 @@
-//! Writes a run as a time line in the format of Chrome's traces (JSON). Each member is a process with its
-//! roles, its messages and its disk; each client is one with its calls, and interventions have one too.
-//! Messages are flows from sender to receiver. Times are microseconds since the start.
+//! Writes a run as a time line in the format of Chrome's traces (JSON). Each member is a process
+//! with its roles, its messages and its disk; each client is one with its calls, and interventions
+//! have one too. Messages are flows from sender to receiver. Times are microseconds since the
+//! start.
 
 use alloc::format;
 use alloc::string::String;
@@ -94,7 +95,8 @@ impl Perfetto {
         );
     }
 
-    /// Whether the beginning of this message was written. The message is not under way from here on.
+    /// Whether the beginning of this message was written. The message is not under way from here
+    /// on.
     fn left(&mut self, flight: FlightId) -> bool {
         let place = self.sent.iter().position(|sent| *sent == flight);
         place.map(|place| self.sent.swap_remove(place)).is_some()

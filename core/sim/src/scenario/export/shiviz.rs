@@ -1,6 +1,7 @@
-//! Writes a run as a log with vector clocks, for ShiViz with its usual expression `(?<event>.*)\n(?<host>\S*)
-//! (?<clock>{.*})`: one line for the event, and one for its host and clock. Members and clients are hosts. A
-//! message carries the clock of its sender, and the receiver takes the greater of each pair (Mattern; Fidge).
+//! Writes a run as a log with vector clocks, for ShiViz with its usual expression
+//! `(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`: one line for the event, and one for its host and
+//! clock. Members and clients are hosts. A message carries the clock of its sender, and the
+//! receiver takes the greater of each pair (Mattern; Fidge).
 
 use alloc::format;
 use alloc::string::String;

@@ -1,5 +1,5 @@
-//! Reads the lines of a script that are about a client: its session, znodes, watches and recipes, and the
-//! stores that locks protect.
+//! Reads the lines of a script that are about a client: its session, znodes, watches and recipes,
+//! and the stores that locks protect.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -40,8 +40,9 @@ pub(crate) fn named(name: &str) -> ClientId {
 /// Words that name a client by what it is at a path.
 pub(crate) const ROLES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
 
-/// The name of the client that has this role at a path: it holds the lock, leads or has the value, it waits for that, or it
-/// has nothing to do there. Of two that believe to hold it, one can be `asleep`: its process is paused.
+/// The name of the client that has this role at a path: it holds the lock, leads or has the value,
+/// it waits for that, or it has nothing to do there. Of two that believe to hold it, one can be
+/// `asleep`: its process is paused.
 pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, String> {
     let is_it = |client: &ClientId| {
         let mut here = sim.statuses(*client).filter(|(_, at, _)| *at == path);
@@ -67,8 +68,8 @@ pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, Strin
 
 /// Reads what a client does:
 ///
-/// - Sessions: `a at 2`, `a at 4,5 only`, `a at 4 only read-only timeout 4s`, `a at 2 repeat`, `a close`,
-///   `a kill`, `a pause`, `a resume`, and `a cut`, `a heal` for its own link.
+/// - Sessions: `a at 2`, `a at 4,5 only`, `a at 4 only read-only timeout 4s`, `a at 2 repeat`,
+///   `a close`, `a kill`, `a pause`, `a resume`, and `a cut`, `a heal` for its own link.
 /// - Znodes: `a create /x v`, `a create-ephemeral /x`, `a create-sequential /x-`, `a set /x v`,
 ///   `a set-if 0 /x v`, `a get /x`, `a latest /x`, `a delete /x`, `a ls /`, `a sync`.
 /// - Watches: `a watch /x`, `a get-watch /x`, `a ls-watch /x`.

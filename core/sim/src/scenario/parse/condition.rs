@@ -21,16 +21,17 @@ pub const WAIT_LIMIT: Span = Span::from_ms(60_000);
 
 /// Whether a condition holds at this moment:
 ///
-/// - Leaders and terms: `leader`, `leader 2`, `no leader`, `leaders 2`, `role 3 follower`, `one term`,
-///   `term 2 < 5`.
+/// - Leaders and terms: `leader`, `leader 2`, `no leader`, `leaders 2`, `role 3 follower`,
+///   `one term`, `term 2 < 5`.
 /// - Logs: `commit 3 = 7`, `entry 3 4@2`, `snapshot 3 > 0`, `behind 8`, `same`, and
 ///   `ahead 3` if it has applied more than its disk holds.
-/// - Members: `down 1`, `paused 2`, `isolated 0`, `all vote`, `voters 3 = 1,2`, `joint 3`, `sessions 3 = 2`,
-///   `children 1 /q = 2`, `value 1 /x v`.
+/// - Members: `down 1`, `paused 2`, `isolated 0`, `all vote`, `voters 3 = 1,2`, `joint 3`,
+///   `sessions 3 = 2`, `children 1 /q = 2`, `value 1 /x v`.
 /// - Messages: `flight any append`, `flight 1->2 append`, `no flight 1->2 append`.
-/// - Clients: `answered`, `unanswered a`, `told a 1 version 0`, `attached a`, `detached a`, `gone a`,
-///   `watching a /x`.
-/// - Recipes: `holds a /l`, `waits a /l`, `holders /l = 2`, `waiters /l = 1`, `present a /g = 3`, `stored /l v`.
+/// - Clients: `answered`, `unanswered a`, `told a 1 version 0`, `attached a`, `detached a`,
+///   `gone a`, `watching a /x`.
+/// - Recipes: `holds a /l`, `waits a /l`, `holders /l = 2`, `waiters /l = 1`, `present a /g = 3`,
+///   `stored /l v`.
 /// - Invariants: `broken state-machine-safety`.
 ///
 /// # Errors

@@ -27,10 +27,10 @@ const CLIENTS: u64 = 1_000;
 ///     compact 10 keep 2 keep-bytes 500 part-bytes 100 read-only on planted commits-alone
 /// ```
 ///
-/// `settings server` turns on the options of a real server, with the limits that follow from the election timeout given
-/// before it. `settings paper` names the default, and resets the node's settings before it.
-/// `restored 100 level 2` starts on old data. The other limits of a node have words too,
-/// such as `pending-bytes 500`.
+/// `settings server` turns on the options of a real server, with the limits that follow from the
+/// election timeout given before it. `settings paper` names the default, and resets the node's
+/// settings before it. `restored 100 level 2` starts on old data. The other limits of a node have
+/// words too, such as `pending-bytes 500`.
 ///
 /// # Errors
 /// The part of the line that cannot be read.
@@ -101,8 +101,8 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
 /// - Members: `kill 1`, `unplug 1`, `isolate leader`, `pause follower`, `restart all`.
 /// - Links: `cut 1->2`, `split 1,2 3,4,5`, `delay 1->2 5ms..15ms`.
 /// - Messages under way: `drop 1->2 append`, `drop 17`.
-/// - Clients, by a letter or a number: `a at 2`, `client-7 create /x v`. `holder /l kill` names the client
-///   that holds the lock at a path.
+/// - Clients, by a letter or a number: `a at 2`, `client-7 create /x v`. `holder /l kill` names the
+///   client that holds the lock at a path.
 /// - `raw` and bytes for interventions without words.
 ///
 /// # Errors

@@ -1,5 +1,5 @@
-//! The last phase of a seed: a healthy cluster gets one fault that is never repaired, while clients hold locks, write
-//! and die. The guarantees then have deadlines.
+//! The last phase of a seed: a healthy cluster gets one fault that is never repaired, while clients
+//! hold locks, write and die. The guarantees then have deadlines.
 
 mod auto_join;
 mod disaster;
@@ -72,7 +72,8 @@ pub(super) struct FaultPhase<'a> {
     wanted: Option<FaultPhaseKind>,
     voters: Vec<NodeId>,
     learners: Vec<NodeId>,
-    /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its lock the longest.
+    /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its
+    /// lock the longest.
     is_stranded: bool,
 }
 
@@ -173,7 +174,8 @@ impl<'a> FaultPhase<'a> {
     /// Draws a fault that the cluster can survive, the member that it hits, and that member's role.
     fn draw_fault(&mut self) -> Result<(Lasting, NodeId, &'static str), Over> {
         let leader = self.sim.leader().ok_or(Over)?;
-        // With a window of a few entries, slow disks commit less than clients ask for, and no deadline holds.
+        // With a window of a few entries, slow disks commit less than clients ask for, and no
+        // deadline holds.
         let (config, usual) = (&self.sim.settings().node, SimSettings::new(1).node);
         let windows = |config: &NodeConfig| {
             (
@@ -366,7 +368,8 @@ impl Phase for FaultPhase<'_> {
     }
 }
 
-/// Whether there is a leader with a committed configuration, no change is pending, and all members are ready.
+/// Whether there is a leader with a committed configuration, no change is pending, and all members
+/// are ready.
 fn is_settled(sim: &Sim) -> bool {
     let Some(leader) = sim.leader_view() else {
         return false;

@@ -1,5 +1,5 @@
-//! The end of a run. Everything is healed; then the cluster must work again, its members must agree, no
-//! acknowledged write may be lost, and expirable znodes must be removed.
+//! The end of a run. Everything is healed; then the cluster must work again, its members must
+//! agree, no acknowledged write may be lost, and expirable znodes must be removed.
 
 use alloc::format;
 use alloc::string::String;
@@ -20,15 +20,16 @@ use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
 use crate::sim::{CallEnd, ClientId, End, LinkProfile, Property, Sim, SimAction, place_of};
 
-/// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
+/// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer
+/// its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
 const HEALED_LINK: LinkProfile = LinkProfile::new(5, 15);
 /// The client that writes to see whether the cluster has recovered.
 const PROBE: ClientId = ClientId(1);
 /// The name of a failure to recover.
 pub const LIVENESS: &str = "liveness";
-/// Expirable znodes are awaited only if clocks are no further apart than this, and if leaders look for them
-/// at least this often.
+/// Expirable znodes are awaited only if clocks are no further apart than this, and if leaders look
+/// for them at least this often.
 const ENDS_SOON: Span = Span::from_ms(3_000);
 
 /// Heals the cluster and demands that it works again. Returns the failure if it does not.
@@ -90,7 +91,8 @@ fn check_level(sim: &mut Sim) {
     }
 }
 
-/// The time that the window of appends needs for the longest backlog. It is zero unless the seed has drawn a narrow one.
+/// The time that the window of appends needs for the longest backlog. It is zero unless the seed
+/// has drawn a narrow one.
 fn transfer_time(sim: &Sim) -> Span {
     let config = &sim.settings().node;
     let window = u64::from(config.inflight_messages).saturating_mul(config.append_bytes);
@@ -165,7 +167,8 @@ fn not_recovered(sim: &Sim, limit: Span, is_answered: bool) -> Failure {
     not_live(sim, text)
 }
 
-/// Waits until expirable znodes are removed, if that does not take long. Returns the time that it took.
+/// Waits until expirable znodes are removed, if that does not take long. Returns the time that it
+/// took.
 fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
     let begun = sim.now();
     let apart = sim.clocks.apart(begun);
@@ -173,8 +176,8 @@ fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
     if ENDS_SOON < apart || ENDS_SOON < every {
         return Span(0);
     }
-    // The leader looks twice after the longest time to live, and an election on the way may take as long
-    // again.
+    // The leader looks twice after the longest time to live, and an election on the way may take as
+    // long again.
     let (ttl, _) = sim.oracle.ending();
     let limit = ttl + apart + every.times(2) + Span(sim.settings().node.election_max().0 * 4);
     let limit = limit + Span(limit.0 / 10);
@@ -233,9 +236,8 @@ fn healing(sim: &Sim) -> Vec<SimAction> {
     healing
 }
 
-/// Whether one member leads, and all members of the latest configuration have applied the same entries and
-/// told their clients.
-/// Removed members and members with a lost disk do not count.
+/// Whether one member leads, and all members of the latest configuration have applied the same
+/// entries and told their clients. Removed members and members with a lost disk do not count.
 fn agree(sim: &Sim) -> bool {
     let mut first = None;
     let mut leaders = 0;
@@ -256,8 +258,8 @@ fn agree(sim: &Sim) -> bool {
 }
 
 impl Sim {
-    /// Reads what every member holds as a client would, and checks that no acknowledged write is missing and
-    /// that no watch has missed a change.
+    /// Reads what every member holds as a client would, and checks that no acknowledged write is
+    /// missing and that no watch has missed a change.
     pub fn audit(&mut self) {
         for id in self.nodes() {
             if let Err(Complaint(invariant, text)) = self.audit_member(id) {

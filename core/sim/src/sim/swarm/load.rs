@@ -1,7 +1,9 @@
 //! A healthy cluster under uneven load. Around each node runs the server's own flow
-//! control (`port`), links have a bandwidth and finite queues (`link`), and a step takes time by the bytes that it handles.
+//! control (`port`), links have a bandwidth and finite queues (`link`), and a step takes time by
+//! the bytes that it handles.
 //!
-//! To keep a run short, one byte here stands for [`SCALE`] bytes of a server: in limits, values, rates and costs alike.
+//! To keep a run short, one byte here stands for [`SCALE`] bytes of a server: in limits, values,
+//! rates and costs alike.
 // See docs/design-rules.md#flow-control.
 
 mod client;
@@ -285,7 +287,8 @@ impl Load {
             (host.checked.0 + 1..=view.last().index.0).filter_map(|index| view.entry(Index(index)));
         let entry = new.map(|entry| entry.encoded_bytes()).max().unwrap_or(0);
         host.checked = view.last().index;
-        // The log grows to the size of the snapshot, and is kept for a while longer for a follower that catches up.
+        // The log grows to the size of the snapshot, and is kept for a while longer for a follower
+        // that catches up.
         let compacted = config.compact_bytes.max(view.machine().tree().data_bytes());
         let log = 9 * compacted + config.uncommitted_bytes + config.unapplied_bytes;
         let queued = host.links.iter().map(Link::queued).max().unwrap_or(0);

@@ -1,5 +1,5 @@
-//! Draws the cluster and the faults of a seed. Each family of faults is left out of half of the runs, so that
-//! a run stresses some things and not always all.
+//! Draws the cluster and the faults of a seed. Each family of faults is left out of half of the
+//! runs, so that a run stresses some things and not always all.
 
 use alloc::string::String;
 use alloc::{format, vec};
@@ -85,7 +85,8 @@ struct Families {
 }
 
 impl Families {
-    /// Draws the families that the profile leaves to chance, and adds the names of those that are in.
+    /// Draws the families that the profile leaves to chance, and adds the names of those that are
+    /// in.
     fn draw(rng: &mut Rng, profile: Profile, names: &mut String) -> Self {
         let mut has = |family: Profile| {
             let drawn = rng.chance(500);
@@ -124,8 +125,8 @@ impl Families {
         }
     }
 
-    /// The weights of all faults. Where leaders read by lease, clocks drift but do not jump, because a lease
-    /// allows for drift only.
+    /// The weights of all faults. Where leaders read by lease, clocks drift but do not jump,
+    /// because a lease allows for drift only.
     fn faults(&self, rng: &mut Rng, leases: bool) -> Faults {
         let weight = |on: bool, weight: u32| if on { weight } else { 0 };
         Faults {

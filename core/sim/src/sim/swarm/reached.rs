@@ -1,5 +1,5 @@
-//! Counts the situations that come up in a run, because a run that never reaches a situation proves nothing
-//! about it.
+//! Counts the situations that come up in a run, because a run that never reaches a situation proves
+//! nothing about it.
 
 use super::Gathered;
 use crate::node::{Note, SnapshotStage};
@@ -166,7 +166,8 @@ situations! {
     watches_set_again,
     /// Persistent watches that were added again, with all changes that they had missed.
     watches_resumed,
-    /// Persistent watches that were added again, when the server knew only some of the missed changes.
+    /// Persistent watches that were added again, when the server knew only some of the missed
+    /// changes.
     watches_resumed_in_part,
     /// Persistent watches that were checked or removed.
     watches_asked_for,

@@ -1,6 +1,6 @@
-//! Checks after every event what must hold between members. The checker sees the view of each member, its
-//! disk and the messages that it sends, and keeps a shadow of each member to compare it with the others and
-//! with its own past.
+//! Checks after every event what must hold between members. The checker sees the view of each
+//! member, its disk and the messages that it sends, and keeps a shadow of each member to compare it
+//! with the others and with its own past.
 
 mod commit;
 mod durable;
@@ -42,7 +42,8 @@ const TAILS: usize = 4_096;
 const KEPT: u64 = 65_536;
 /// Terms whose leaders are remembered.
 const TERMS: usize = 256;
-/// How late a leader may notice that its disk has stalled: the step for its deadline takes a moment.
+/// How late a leader may notice that its disk has stalled: the step for its deadline takes a
+/// moment.
 const STALL_SLACK: Span = Span::from_ms(1);
 
 type Found = Vec<(Property, Finding)>;
@@ -71,9 +72,11 @@ struct Shadow {
     granted: (Term, NodeId),
     /// The last index that the member acknowledged, and in which term. Survives crashes.
     acknowledged: (Term, Index),
-    /// The replica that had this member's number before. Leaders may still count its acknowledgements.
+    /// The replica that had this member's number before. Leaders may still count its
+    /// acknowledgements.
     before: Lost,
-    /// The configuration after the last step, which decides what the member commits in the next one.
+    /// The configuration after the last step, which decides what the member commits in the next
+    /// one.
     members: Configuration,
     /// Whether the member may apply committed entries that are not on its own disk
     /// (`NodeConfig::reserve_wait`).
@@ -101,8 +104,8 @@ impl Default for Lost {
 }
 
 impl Lost {
-    /// Whether the replica acknowledged an entry, in the entry's term or to a later leader that has the entry
-    /// too.
+    /// Whether the replica acknowledged an entry, in the entry's term or to a later leader that has
+    /// the entry too.
     fn has_acknowledged(&self, entry: LogId) -> bool {
         let (term, index) = self.acknowledged;
         let own = self.log.get(entry.index.0).map(|(term, _)| *term);
@@ -177,8 +180,8 @@ impl Checker {
         Index(self.committed.next() - 1)
     }
 
-    /// A member has lost its disk or the end of it, and with that its votes and acknowledgements. It comes
-    /// back as this replica.
+    /// A member has lost its disk or the end of it, and with that its votes and acknowledgements.
+    /// It comes back as this replica.
     pub(crate) fn forgot(&mut self, id: NodeId, replica: ReplicaId) {
         if let Some(shadow) = shadow(&mut self.shadows, id) {
             shadow.replica = replica;

@@ -1,5 +1,6 @@
-//! Judges whether one order explains all replies to clients (linearizability). `calls` translates the calls
-//! into operations, and `linearizability` searches for their order. `windows` judges long runs in parts.
+//! Judges whether one order explains all replies to clients (linearizability). `calls` translates
+//! the calls into operations, and `linearizability` searches for their order. `windows` judges long
+//! runs in parts.
 
 mod behind;
 mod calls;
@@ -27,13 +28,13 @@ use crate::sim::{ClientId, Property, Sim};
 
 /// Unjudged calls that are worth the search for a quiet moment.
 const ENOUGH: u64 = 64;
-/// Unjudged calls of one client. Beyond that a quiet moment is forced: calls under way then count as never
-/// answered.
+/// Unjudged calls of one client. Beyond that a quiet moment is forced: calls under way then count
+/// as never answered.
 const WAIT: u64 = HISTORY / 2;
 
 impl Sim {
-    /// Searches for one order that explains all replies so far to writes and linearizable reads. If there is
-    /// none, notes that `Property::Linearizable` is broken.
+    /// Searches for one order that explains all replies so far to writes and linearizable reads. If
+    /// there is none, notes that `Property::Linearizable` is broken.
     pub fn judge(&mut self) -> Judgement {
         let judgement = self.verdict();
         if let Judgement::Broken { why, .. } = &judgement {
@@ -42,8 +43,8 @@ impl Sim {
         judgement
     }
 
-    /// The judgement, without a change to the run. A long run has one only if `judge_along` was called all
-    /// the time, because clients do not keep all of their calls.
+    /// The judgement, without a change to the run. A long run has one only if `judge_along` was
+    /// called all the time, because clients do not keep all of their calls.
     #[must_use]
     pub fn verdict(&self) -> Judgement {
         if self.clients.values().all(Client::has_unjudged) {
@@ -53,8 +54,8 @@ impl Sim {
         }
     }
 
-    /// Judges for good all calls before the last quiet moment. Call this every few hundred events, so that no
-    /// calls are lost; it is cheap.
+    /// Judges for good all calls before the last quiet moment. Call this every few hundred events,
+    /// so that no calls are lost; it is cheap.
     pub fn judge_along(&mut self) {
         let counts = || self.clients.values().map(Client::count_unjudged);
         if counts().sum::<u64>() < self.judge_at {
@@ -80,8 +81,8 @@ impl Sim {
         self.judge_at = counts.sum::<u64>() + ENOUGH;
     }
 
-    /// The local reads since a moment that showed an old state, which ZooKeeper allows, and how old that
-    /// state was.
+    /// The local reads since a moment that showed an old state, which ZooKeeper allows, and how old
+    /// that state was.
     #[must_use]
     pub fn behind(&self, since: Time) -> BTreeMap<(ClientId, u64), Behind> {
         let calls = self

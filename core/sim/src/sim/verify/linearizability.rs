@@ -1,15 +1,17 @@
-//! Is there one order of all operations that explains every reply, in which each operation lies between its
-//! call and its return? That is linearizability (Herlihy and Wing). The search knows a tree of registers with
-//! versions, transactions and sequential numbers. It knows nothing of servers, sessions, zxids or Raft.
+//! Is there one order of all operations that explains every reply, in which each operation lies
+//! between its call and its return? That is linearizability (Herlihy and Wing). The search knows a
+//! tree of registers with versions, transactions and sequential numbers. It knows nothing of
+//! servers, sessions, zxids or Raft.
 //!
-//! The search is Wing and Gong's with Lowe's memory: it places one operation after the other, and never tries
-//! a set of placed operations twice in the same state. It also turns back where a reply shows that the
-//! remaining operations cannot follow (`demands`).
+//! The search is Wing and Gong's with Lowe's memory: it places one operation after the other, and
+//! never tries a set of placed operations twice in the same state. It also turns back where a reply
+//! shows that the remaining operations cannot follow (`demands`).
 //!
-//! Linearizability is local, so independent keys are searched apart. A key depends on its parent and its
-//! children while these change: a create needs its parent, and a delete needs that there are no children
-//! (`kin`). Operations that share a changing key form a group, and a transaction joins the groups of its
-//! keys. The root always exists, so trees below it meet only in transactions.
+//! Linearizability is local, so independent keys are searched apart. A key depends on its parent
+//! and its children while these change: a create needs its parent, and a delete needs that there
+//! are no children (`kin`). Operations that share a changing key form a group, and a transaction
+//! joins the groups of its keys. The root always exists, so trees below it meet only in
+//! transactions.
 //!
 //! ```
 //! use otterkeeper_sim::sim::linearizability::{BUDGET, Cell, History, Operation, Outcome, Step, Verdict};
@@ -50,8 +52,8 @@ use self::demands::Demands;
 use self::kin::Kin;
 use self::search::{Found, Search};
 
-/// Placements that a check may try before it ends undecided. A history of the swarm needs about one for each
-/// operation.
+/// Placements that a check may try before it ends undecided. A history of the swarm needs about one
+/// for each operation.
 pub const BUDGET: u64 = 200_000;
 /// States that a contradiction lists.
 const FOUND: usize = 8;
@@ -63,7 +65,8 @@ pub struct Cell {
     pub value: u64,
     /// 0 after a create, and one more after each set.
     pub version: u64,
-    /// Whether the value can vanish without an operation, unless a key below it holds a value that cannot.
+    /// Whether the value can vanish without an operation, unless a key below it holds a value that
+    /// cannot.
     pub mortal: bool,
 }
 
@@ -90,7 +93,8 @@ pub enum Step {
         /// The wanted version.
         version: Option<u64>,
     },
-    /// Fails if the key holds a value, or if its parent holds none. Numbers under the key begin anew.
+    /// Fails if the key holds a value, or if its parent holds none. Numbers under the key begin
+    /// anew.
     Create {
         /// The key.
         key: usize,
@@ -117,8 +121,8 @@ pub enum Step {
         /// The wanted version.
         version: Option<u64>,
     },
-    /// Draws the number of a sequential create, above all numbers that the parent has given. Fails if the
-    /// parent holds no value.
+    /// Draws the number of a sequential create, above all numbers that the parent has given. Fails
+    /// if the parent holds no value.
     Next {
         /// The parent.
         parent: usize,
@@ -244,15 +248,16 @@ pub enum Verdict {
     Undecided,
 }
 
-/// The proof that no order exists: all operations that returned before this one can be placed, but not this
-/// one with them.
+/// The proof that no order exists: all operations that returned before this one can be placed, but
+/// not this one with them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Contradiction {
     /// The place of the operation that fits nowhere.
     pub operation: usize,
     /// The values of the operation's keys, in each possible order of those before it. At most 8.
     pub found: Vec<Vec<(usize, Option<Cell>)>>,
-    /// The parents of the operation's sequential creates, with the highest number that each had given.
+    /// The parents of the operation's sequential creates, with the highest number that each had
+    /// given.
     pub highest: Vec<(usize, Option<u64>)>,
 }
 
@@ -290,7 +295,8 @@ pub(crate) struct Outcomes {
 pub(crate) enum Failure {
     /// No order explains the replies.
     Broken(Contradiction),
-    /// These operations are too hard to judge: the budget was spent, or there are too many possible states.
+    /// These operations are too hard to judge: the budget was spent, or there are too many possible
+    /// states.
     Hard(Vec<usize>),
 }
 
@@ -358,8 +364,8 @@ impl History {
             }
             all = next;
         }
-        // Each operation is dated by the latest call up to it, which lies before its own return. So the
-        // orders of all groups can be merged by date.
+        // Each operation is dated by the latest call up to it, which lies before its own return. So
+        // the orders of all groups can be merged by date.
         order.sort_by_key(|(moment, _)| *moment);
         Ok(Outcomes {
             all,
@@ -397,8 +403,8 @@ impl History {
         }
     }
 
-    /// Groups the operations that share a changing key, directly or through others. Operations that have
-    /// taken effect are left out, and so are groups without a reply.
+    /// Groups the operations that share a changing key, directly or through others. Operations that
+    /// have taken effect are left out, and so are groups without a reply.
     fn groups(&self, start: &Start, kin: &Kin) -> Vec<Vec<usize>> {
         let moving = Kin::moving(self, start);
         let mut owner: BTreeMap<usize, usize> = BTreeMap::new();
@@ -427,8 +433,8 @@ impl History {
             .collect()
     }
 
-    /// The moments by which operations must have taken effect. An unknown write must be done when a read
-    /// shows a value that only this write can have written.
+    /// The moments by which operations must have taken effect. An unknown write must be done when a
+    /// read shows a value that only this write can have written.
     fn dues(&self, start: &Start, group: &[usize]) -> Vec<u64> {
         let mut writers: BTreeMap<(usize, u64), (usize, u32)> = BTreeMap::new();
         for (place, number) in group.iter().enumerate() {

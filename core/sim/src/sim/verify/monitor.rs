@@ -24,7 +24,8 @@ pub(crate) const SLOWEST_SYNC: Span = Span::from_ms(2_000);
 pub(crate) const SLOW_ELECTION: Span = Span::from_ms(60_000);
 /// The time that a leader with a wrong clock has to hand over. It allows for one failed attempt.
 pub(crate) const HAND_OVER: Span = Span::from_ms(15_000);
-/// How long after a slow write a node may still use its longer stall limit, with a margin for drift.
+/// How long after a slow write a node may still use its longer stall limit, with a margin for
+/// drift.
 const SLOW_FOR: Span = Span::from_ms(22_000);
 
 /// What the checks remember of the whole cluster.
@@ -94,7 +95,8 @@ impl Observed {
         }
     }
 
-    /// How long the member may keep leading after the start of a write that its disk does not report.
+    /// How long the member may keep leading after the start of a write that its disk does not
+    /// report.
     pub(crate) fn stall_limit(&mut self, since: Time, view: View<'_>, now: Time) -> Span {
         let config = view.settings();
         if view.durable() < view.commit() {
@@ -195,7 +197,8 @@ impl Sim {
         running.filter_map(|member| member.view())
     }
 
-    /// Describes a member that serves although its disk or all its peers have been silent for too long.
+    /// Describes a member that serves although its disk or all its peers have been silent for too
+    /// long.
     fn clinging(&self, view: View<'_>) -> Option<String> {
         let (id, config) = (view.id(), view.settings());
         let member = self.member(id)?;
@@ -247,7 +250,8 @@ impl Sim {
         })
     }
 
-    /// The voters that run, write and reach each other well, if they are a majority of a configuration that all agree on.
+    /// The voters that run, write and reach each other well, if they are a majority of a
+    /// configuration that all agree on.
     fn sound_majority(&self) -> Option<Vec<NodeId>> {
         let configuration = self.running().next()?.configuration();
         let agrees = |view: View<'_>| view.configuration() == configuration;
@@ -287,7 +291,8 @@ fn serves_any(view: View<'_>, counts: impl Fn(ConnId) -> bool) -> bool {
     view.outage().is_none() || view.connections().iter().any(is_served)
 }
 
-/// Describes a session that a leader would keep for longer than its timeout and the grace if it went silent now.
+/// Describes a session that a leader would keep for longer than its timeout and the grace if it
+/// went silent now.
 fn lingering(view: View<'_>) -> Option<String> {
     view.machine().sessions().find_map(|(id, session)| {
         let left = view.session_deadline(id)?.since(view.now()).as_ms();

@@ -1,10 +1,11 @@
-//! Checks ZooKeeper's promises from the calls and replies of clients alone. The oracle knows that a zxid
-//! names a state, and that states come in one order. It knows nothing of Raft, of logs, or of which member
-//! replied.
+//! Checks ZooKeeper's promises from the calls and replies of clients alone. The oracle knows that a
+//! zxid names a state, and that states come in one order. It knows nothing of Raft, of logs, or of
+//! which member replied.
 //!
-//! Each module keeps the facts of one subject: `authors` the writes of each client, `znodes` the changes of
-//! each znode, `queue` sequential znodes, `sessions` their ephemeral znodes, `permits` access control lists,
-//! and `expirables` container and TTL znodes. Each client keeps the book of its own watches.
+//! Each module keeps the facts of one subject: `authors` the writes of each client, `znodes` the
+//! changes of each znode, `queue` sequential znodes, `sessions` their ephemeral znodes, `permits`
+//! access control lists, and `expirables` container and TTL znodes. Each client keeps the book of
+//! its own watches.
 
 mod authors;
 mod expirables;
@@ -79,14 +80,14 @@ pub(crate) struct Oracle {
 }
 
 impl Oracle {
-    /// The latest zxid that a reply has shown to any client. A request that is sent at this moment must take
-    /// effect after it.
+    /// The latest zxid that a reply has shown to any client. A request that is sent at this moment
+    /// must take effect after it.
     pub(crate) const fn newest(&self) -> Index {
         self.newest
     }
 
-    /// The number of facts that were dropped because a limit was reached. A contradiction to such a fact goes
-    /// unnoticed.
+    /// The number of facts that were dropped because a limit was reached. A contradiction to such a
+    /// fact goes unnoticed.
     pub(crate) const fn forgotten(&self) -> u64 {
         self.authors.forgotten
             + self.znodes.forgotten
@@ -101,7 +102,8 @@ impl Oracle {
         self.expirables.gone
     }
 
-    /// The longest time to live, and the paths of the znodes that must be gone when that has passed.
+    /// The longest time to live, and the paths of the znodes that must be gone when that has
+    /// passed.
     pub(crate) fn ending(&self) -> (Span, Vec<String>) {
         self.expirables.ending()
     }
@@ -142,8 +144,8 @@ impl Oracle {
         self.authors.send(client, sent);
     }
 
-    /// A client of the workload repeats a write. The write may have been made already, and must not be made
-    /// twice.
+    /// A client of the workload repeats a write. The write may have been made already, and must not
+    /// be made twice.
     pub(crate) fn send_again(&mut self, client: ClientId, tag: u64, request: &Request) {
         let Some(ops) = request.ops() else {
             return;
@@ -174,8 +176,8 @@ impl Oracle {
         }
     }
 
-    /// A session was attached to a new connection. Writes on the old connection cannot take effect after
-    /// that.
+    /// A session was attached to a new connection. Writes on the old connection cannot take effect
+    /// after that.
     pub(crate) fn attached(
         &mut self,
         client: ClientId,
@@ -427,7 +429,8 @@ impl Oracle {
         }
     }
 
-    /// A write with this mark took effect at `zxid`, and so did all other operations of its request.
+    /// A write with this mark took effect at `zxid`, and so did all other operations of its
+    /// request.
     fn happened(&mut self, mark: Mark, zxid: Index, seen: Option<Target>) -> Verdict {
         let places = self.authors.happened(mark, zxid)?;
         for place in places.into_iter().filter(|place| Some(*place) != seen) {

@@ -1,6 +1,6 @@
-//! A client in the simulator: the core's client on simulated connections. Some clients wait for interventions
-//! (`visitor`), those of the workload draw their next operation. Each reply is checked before the client sees
-//! it (`answers`).
+//! A client in the simulator: the core's client on simulated connections. Some clients wait for
+//! interventions (`visitor`), those of the workload draw their next operation. Each reply is
+//! checked before the client sees it (`answers`).
 
 mod answers;
 mod application;
@@ -39,7 +39,8 @@ use crate::sim::{ClientId, ClientView, PacketBody, Store};
 
 /// Calls that are kept of one client.
 pub(crate) const HISTORY: u64 = 1_024;
-/// Calls that are kept of one client once they are judged for good, so that the page can still show them.
+/// Calls that are kept of one client once they are judged for good, so that the page can still show
+/// them.
 const SHOWN: u64 = 160;
 /// How long a client waits for its session to be attached.
 const TIMEOUT: Span = Span::from_ms(1_000);
@@ -99,8 +100,8 @@ pub(crate) struct Client {
     /// The connection, its number in the core's client, and the member at its other end.
     conn: Option<(ConnId, u64, NodeId)>,
     last_zxid: Index,
-    /// When the client sent the last request that a majority acknowledged. The session lives at least its
-    /// timeout from then on.
+    /// When the client sent the last request that a majority acknowledged. The session lives at
+    /// least its timeout from then on.
     contact: Option<Since>,
     /// The session that an operator has ended, which may therefore expire early.
     pub(crate) ended: SessionId,
@@ -118,7 +119,8 @@ pub(crate) struct Client {
     calls: CowVec<Call, 16>,
     /// The first call that is not judged for good.
     judged: u64,
-    /// The last call's number in the core's client, and the places in `calls` of those without an outcome.
+    /// The last call's number in the core's client, and the places in `calls` of those without an
+    /// outcome.
     last_call: u64,
     places: LiteMap<u64, u64>,
     /// When these calls were first sent, and the latest zxid that any client had seen then.
@@ -197,8 +199,8 @@ impl Client {
         }
     }
 
-    /// A new client with the number of one that is gone. The calls of the old client stay in the history,
-    /// because replies to others may depend on them.
+    /// A new client with the number of one that is gone. The calls of the old client stay in the
+    /// history, because replies to others may depend on them.
     pub(crate) fn after(gone: Self, start: Start) -> Self {
         Self {
             calls: gone.calls,
@@ -225,7 +227,8 @@ impl Client {
         }
     }
 
-    /// This client and its timeout, if it has been running and believes that it is connected in this session.
+    /// This client and its timeout, if it has been running and believes that it is connected in
+    /// this session.
     pub(crate) fn belief(&self, session: SessionId) -> Option<(ClientId, Span)> {
         // Recipes hold on to their locks without a connection, until the client is unsure.
         let trusts = self.core.is_attached() || !(self.core.is_unsure() || self.is_gone());
@@ -649,7 +652,8 @@ impl Client {
         Ok(())
     }
 
-    /// Whether a request without an outcome, which will be repeated, adds or removes the persistent watch.
+    /// Whether a request without an outcome, which will be repeated, adds or removes the persistent
+    /// watch.
     fn sets_watches(&self) -> bool {
         let mut open = self.places.values().filter_map(|at| self.calls.get(*at));
         open.any(|call| {
@@ -699,8 +703,8 @@ impl Client {
         }
     }
 
-    /// Checks that no watch has missed a change. The member that the client is attached to must have nothing
-    /// left to send.
+    /// Checks that no watch has missed a change. The member that the client is attached to must
+    /// have nothing left to send.
     pub(crate) fn audit(&self, member: NodeId, view: View<'_>) -> Verdict {
         let listens = self.core.is_attached() && self.paused.is_none();
         if !listens || self.conn.is_none_or(|(_, _, node)| node != member) {

@@ -1,5 +1,5 @@
-//! Models of ZooKeeper's Java client and of kazoo that compete for one lock, or write regularly. They share no code with
-//! the core's client, so they judge the servers by what those libraries do.
+//! Models of ZooKeeper's Java client and of kazoo that compete for one lock, or write regularly.
+//! They share no code with the core's client, so they judge the servers by what those libraries do.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -30,7 +30,8 @@ const POLL: Span = Span::from_ms(500);
 /// The library that a contender behaves like. Neither takes its last zxid from events or pongs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Library {
-    /// Gives up two thirds of the timeout after the last thing it heard, and keeps a persistent watch.
+    /// Gives up two thirds of the timeout after the last thing it heard, and keeps a persistent
+    /// watch.
     Java,
     /// Gives up when a ping is due and the last one is unanswered.
     Kazoo,

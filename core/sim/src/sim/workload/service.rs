@@ -1,5 +1,5 @@
-//! The operations of the workload beside registers, toggles and the queue: authentication and access control
-//! lists, persistent watches, expirable znodes, and several reads in one request.
+//! The operations of the workload beside registers, toggles and the queue: authentication and
+//! access control lists, persistent watches, expirable znodes, and several reads in one request.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -196,7 +196,8 @@ fn proof(user: u64) -> String {
     format!("{}:raft", user_name(user))
 }
 
-/// An access control list with its mark. One user may do everything, and chance says what the others may do.
+/// An access control list with its mark. One user may do everything, and chance says what the
+/// others may do.
 pub(super) fn guard(rng: &mut Rng, mark: &str) -> Vec<Acl> {
     let owner = rng.below(USERS);
     let entry = |perms, scheme: &str, id| Acl {

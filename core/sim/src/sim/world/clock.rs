@@ -1,12 +1,12 @@
-//! The clocks of members. Each runs at its own rate and may jump forward; simulated time is the true time. A
-//! node knows only the time on its member's clock.
+//! The clocks of members. Each runs at its own rate and may jump forward; simulated time is the
+//! true time. A node knows only the time on its member's clock.
 
 use crate::base::time::{Span, Time};
 
 /// The most by which a clock runs faster or slower than true time, per mille.
 pub const DRIFT_PER_MILLE: u32 = 40;
-/// The most that one jump can take from a session's timeout. A node forgives a step that comes late, but it
-/// cannot tell a small jump from a short wait.
+/// The most that one jump can take from a session's timeout. A node forgives a step that comes
+/// late, but it cannot tell a small jump from a short wait.
 const JUMP_COSTS: Span = Span::from_ms(150);
 /// The rate of a true clock, per mille.
 const TRUE: u32 = 1_000;
@@ -112,7 +112,8 @@ impl Clocks {
         }
     }
 
-    /// Whether less than `span` has passed since then on every clock, without the jumps that a node forgives.
+    /// Whether less than `span` has passed since then on every clock, without the jumps that a node
+    /// forgives.
     pub(crate) fn is_sooner(&self, since: Since, now: Time, span: Span) -> bool {
         let passed = now.since(since.time).0.saturating_mul(self.fastest.into()) / u64::from(TRUE);
         let jumps = self.jumps.0 - since.jumps.0;
@@ -126,8 +127,8 @@ impl Clocks {
         self.leapt + Span(drifted)
     }
 
-    /// Whether less than `span` has passed since then, even if one clock showed the beginning and another one
-    /// shows the end.
+    /// Whether less than `span` has passed since then, even if one clock showed the beginning and
+    /// another one shows the end.
     pub(crate) fn is_before(&self, since: Since, now: Time, span: Span) -> bool {
         let passed = now.since(since.time).0.saturating_mul(self.fastest.into()) / u64::from(TRUE);
         Span(passed) + self.apart(now) < span

@@ -1,5 +1,6 @@
-//! A disk that loses records in a crash: all synced ones survive, and any prefix of the rest. It has two
-//! lanes, the log with group commit and the snapshot files. The disk knows records, not Raft.
+//! A disk that loses records in a crash: all synced ones survive, and any prefix of the rest. It
+//! has two lanes, the log with group commit and the snapshot files. The disk knows records, not
+//! Raft.
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -135,8 +136,8 @@ impl Disk {
         self.begin_save(now, rng);
     }
 
-    /// Completes what is done by `now`, and returns the numbers to report. Fails if the records that were
-    /// written make no log.
+    /// Completes what is done by `now`, and returns the numbers to report. Fails if the records
+    /// that were written make no log.
     pub(crate) fn complete(
         &mut self,
         now: Time,
@@ -198,8 +199,8 @@ impl Disk {
         Ok((written, saved))
     }
 
-    /// The process ends. Of the records that were not synced, `keep` survive; returns the number of the
-    /// others.
+    /// The process ends. Of the records that were not synced, `keep` survive; returns the number of
+    /// the others.
     pub(crate) fn crash(&mut self, keep: u32) -> Result<u32, String> {
         let mut rest = keep;
         let mut lost = 0;
@@ -232,7 +233,8 @@ impl Disk {
         has_copy
     }
 
-    /// Takes the log back to its copy after a crash, and keeps the mark. Returns false if there is no copy.
+    /// Takes the log back to its copy after a crash, and keeps the mark. Returns false if there is
+    /// no copy.
     pub(crate) fn lose_end(&mut self) -> bool {
         let Some(copy) = &self.copy else {
             return false;
@@ -343,8 +345,9 @@ impl Disk {
             })
     }
 
-    /// Whether every crash that is possible at this moment keeps an acknowledgement true: the log has the
-    /// entries up to `index`, or the vote has a later term, in which the acknowledgement counts for nothing.
+    /// Whether every crash that is possible at this moment keeps an acknowledgement true: the log
+    /// has the entries up to `index`, or the vote has a later term, in which the acknowledgement
+    /// counts for nothing.
     pub(crate) fn attests(&self, index: Index, term: Term) -> bool {
         if index <= self.snapshot_last() {
             return true;

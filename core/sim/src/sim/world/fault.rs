@@ -1,5 +1,5 @@
-//! The faults that come by themselves: kind, moment and duration of each. They have a random stream of their
-//! own, so that a change of the workload leaves them as they are.
+//! The faults that come by themselves: kind, moment and duration of each. They have a random stream
+//! of their own, so that a change of the workload leaves them as they are.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -313,8 +313,8 @@ impl Nemesis {
         (vec![first], bounces)
     }
 
-    /// A configuration of members that chance picks. It has the fewest voters or more, and some of the others
-    /// as learners.
+    /// A configuration of members that chance picks. It has the fewest voters or more, and some of
+    /// the others as learners.
     fn other_members(&mut self, aim: &Aim<'_>, node: NodeId, draw: u64) -> SimAction {
         let mut ids: Vec<NodeId> = (1..=aim.members).map(NodeId).collect();
         for place in (1..ids.len()).rev() {
@@ -452,8 +452,8 @@ impl Target {
         (drop.collect(), vec![])
     }
 
-    /// A member loses its disk, and an operator adds it again later. Does nothing while the cluster cannot
-    /// spare a disk.
+    /// A member loses its disk, and an operator adds it again later. Does nothing while the cluster
+    /// cannot spare a disk.
     fn wipe(&self, aim: &Aim<'_>) -> Course {
         if !aim.settled || aim.voters.len() < 3 {
             return (vec![], vec![]);

@@ -1,5 +1,5 @@
-//! A member: the node, its disk, its clock and its client connections. This is the simulator's driver, which
-//! fulfils the duties listed in `otterkeeper-core` as the server's driver does.
+//! A member: the node, its disk, its clock and its client connections. This is the simulator's
+//! driver, which fulfils the duties listed in `otterkeeper-core` as the server's driver does.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -40,7 +40,8 @@ pub(crate) struct Member {
     /// When the member's clock reaches the node's deadline.
     due: Time,
     paused: bool,
-    /// Inputs for the next call: what arrives while the member is paused, and answers to its own outputs.
+    /// Inputs for the next call: what arrives while the member is paused, and answers to its own
+    /// outputs.
     waiting: Vec<NodeInput>,
     /// Connections whose reads were answered beside a step since the last step.
     touched: Vec<ConnId>,
@@ -55,7 +56,8 @@ pub(crate) struct Member {
     pub(crate) observed: Observed,
     pub(crate) leases: Leases,
     pub(crate) trail: Trail,
-    /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
+    /// Whether the disk was put back from an older copy, so that votes and acknowledgements are
+    /// lost.
     pub(crate) forgetful: bool,
     pub(crate) disk: Disk,
     pub(crate) machine: Host,
@@ -242,7 +244,8 @@ impl Sim {
         entropy
     }
 
-    /// The configuration that a member boots with: empty for a member or a replica that is added later.
+    /// The configuration that a member boots with: empty for a member or a replica that is added
+    /// later.
     fn first_members(&self, id: NodeId) -> Configuration {
         let voters = u64::from(self.config.voters.unwrap_or(self.config.nodes));
         let is_first = |id: NodeId| ReplicaId(id.0.into());
@@ -285,8 +288,8 @@ impl Sim {
         newest.is_some_and(|newest| Some(newest.replica) == own)
     }
 
-    /// Whether all members are up with the disks that the latest configuration names, and no change of it is
-    /// pending.
+    /// Whether all members are up with the disks that the latest configuration names, and no change
+    /// of it is pending.
     pub(crate) fn all_settled(&self) -> bool {
         let Some(leader) = self.leader_view() else {
             return false;
@@ -316,7 +319,8 @@ impl Sim {
     pub(crate) fn replace_disk(&mut self, id: NodeId) {
         let now = self.now;
         self.kill(id, 0);
-        // Connections end with the replica, so that its messages are not taken for those of the new one.
+        // Connections end with the replica, so that its messages are not taken for those of the new
+        // one.
         self.cut_off_member(id);
         let profile = self.config.disk;
         let Some(member) = self.member_mut(id) else {
@@ -342,7 +346,8 @@ impl Sim {
         self.boot_on_older_disk(id, Disk::lose_end);
     }
 
-    /// Ends a member's process, and boots it after `go_back`, which returns whether it has changed the disk.
+    /// Ends a member's process, and boots it after `go_back`, which returns whether it has changed
+    /// the disk.
     fn boot_on_older_disk(&mut self, id: NodeId, go_back: fn(&mut Disk) -> bool) {
         self.kill(id, 0);
         let Some(member) = self.member_mut(id) else {
@@ -369,7 +374,8 @@ impl Sim {
         self.is_hosted || admits(to, from) && admits(from, to)
     }
 
-    /// Ends a member's process; of the records that are not synced, `keep` survive. The opposite of `boot`.
+    /// Ends a member's process; of the records that are not synced, `keep` survive. The opposite of
+    /// `boot`.
     pub(crate) fn kill(&mut self, id: NodeId, keep: u32) {
         if self.end_process(id, keep).is_some() {
             for peer in self.nodes().filter(|peer| *peer != id) {
@@ -425,8 +431,8 @@ impl Sim {
         }
     }
 
-    /// Lets a paused process go on. All inputs that waited go into one step, so that the node hears of its
-    /// successor before its timers fire.
+    /// Lets a paused process go on. All inputs that waited go into one step, so that the node hears
+    /// of its successor before its timers fire.
     pub(crate) fn resume(&mut self, id: NodeId) {
         let now = self.now;
         let Some(member) = self.member_mut(id) else {
@@ -771,7 +777,8 @@ impl Sim {
         }
     }
 
-    /// Notes that a node halted. A member that has lost its votes and acknowledgements is right to do so.
+    /// Notes that a node halted. A member that has lost its votes and acknowledgements is right to
+    /// do so.
     fn halted(&mut self, id: NodeId, why: Halt) {
         if !self.member(id).is_some_and(|member| member.forgetful) {
             self.stopped(id, why.clone());

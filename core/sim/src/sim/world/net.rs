@@ -1,5 +1,5 @@
-//! The links between members, and the messages under way. Messages between members can be lost, repeated,
-//! delayed and reordered; on a client connection they keep their order.
+//! The links between members, and the messages under way. Messages between members can be lost,
+//! repeated, delayed and reordered; on a client connection they keep their order.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
@@ -108,8 +108,8 @@ impl Net {
         }
     }
 
-    /// Makes a direction hold back all messages, also those under way, or lets them go in the order in which
-    /// they were sent.
+    /// Makes a direction hold back all messages, also those under way, or lets them go in the order
+    /// in which they were sent.
     pub(crate) fn clog(&mut self, now: Time, from: NodeId, to: NodeId, clogged: bool) {
         let Some(place) = self.place(from, to) else {
             return;
@@ -206,8 +206,8 @@ impl Net {
         let place = self.place(from, to)?;
         let profile = self.links[place].profile;
         let up = self.link(from, to).up;
-        // Every message draws the same numbers, whatever becomes of it, so that one fault more or less leaves
-        // the chances of the others as they are.
+        // Every message draws the same numbers, whatever becomes of it, so that one fault more or
+        // less leaves the chances of the others as they are.
         let delay = Span(self.rng.between(profile.delay_min.0, profile.delay_max.0));
         let lost = self.rng.chance(profile.loss_per_mille);
         let twice = self.rng.chance(profile.duplicate_per_mille);
@@ -329,8 +329,8 @@ impl Net {
         ids.into_iter().filter_map(|id| self.take(id)).collect()
     }
 
-    /// Changes when a message arrives. On a client connection the earlier messages arrive no later, and the
-    /// later ones no earlier.
+    /// Changes when a message arrives. On a client connection the earlier messages arrive no later,
+    /// and the later ones no earlier.
     pub(crate) fn reschedule(&mut self, id: FlightId, arrives: Time) {
         let Some(flight) = self.flights.get(&id) else {
             return;

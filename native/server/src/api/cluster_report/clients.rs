@@ -1,5 +1,5 @@
-//! The clients of the whole cluster: the sessions, and the watches of each. Sessions are in the replicated state, but only the
-//! member that serves a client knows its address and its watches.
+//! The clients of the whole cluster: the sessions, and the watches of each. Sessions are in the
+//! replicated state, but only the member that serves a client knows its address and its watches.
 
 use core::net::{IpAddr, SocketAddr};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -91,8 +91,8 @@ struct Watch {
     address: String,
 }
 
-/// The sessions of the cluster that the filter lets pass, in the order of their numbers; with `member`, only those that it
-/// serves; with `plain`, only those without TLS.
+/// The sessions of the cluster that the filter lets pass, in the order of their numbers; with
+/// `member`, only those that it serves; with `plain`, only those without TLS.
 pub(crate) async fn sessions(
     peers: &Peers,
     filter: SessionFilter,
@@ -211,7 +211,8 @@ pub(super) async fn own_sessions(peers: &Peers, filter: SessionFilter) -> Value 
     found.map_or(Value::Null, |found| json!(found))
 }
 
-/// The sessions that this member serves without TLS, and the members that only `--allow-plain` lets in.
+/// The sessions that this member serves without TLS, and the members that only `--allow-plain` lets
+/// in.
 pub(super) async fn own_plain(peers: &Peers, filter: SessionFilter) -> Value {
     let endpoint = peers.endpoint();
     // Without a certificate, no client has TLS.
@@ -315,7 +316,8 @@ impl Present {
         let after = filter.after.as_ref();
         let after = after.map(|after| (&*after.path, after.session, &*after.kind));
         let later = places.filter(|(place, _)| after.is_none_or(|after| after < *place));
-        // There may be a million watches, so only those of this page are sorted: the greatest of them is on top.
+        // There may be a million watches, so only those of this page are sorted: the greatest of
+        // them is on top.
         let mut first = BinaryHeap::new();
         let mut found = Found::default();
         for watch in later {

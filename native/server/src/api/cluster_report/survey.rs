@@ -1,5 +1,5 @@
-//! The state of all members for viewers of the cluster. They share one survey: it asks the members twice a second while
-//! there are viewers, and not at all without them.
+//! The state of all members for viewers of the cluster. They share one survey: it asks the members
+//! twice a second while there are viewers, and not at all without them.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -226,7 +226,8 @@ impl Survey {
 }
 
 impl Viewer {
-    /// Sends a state. Returns whether the viewer stays: its connection is closed if it does not read.
+    /// Sends a state. Returns whether the viewer stays: its connection is closed if it does not
+    /// read.
     fn take(&self, state: &Bytes) -> bool {
         let sent = self.states.try_send(state.clone());
         if let Err(mpsc::error::TrySendError::Full(_)) = sent {

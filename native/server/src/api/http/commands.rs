@@ -1,5 +1,5 @@
-//! `/commands`, where ZooKeeper's AdminServer has its commands. Probes and monitoring such as Zabbix' template read them.
-//! Each command has the access of a four-letter word.
+//! `/commands`, where ZooKeeper's AdminServer has its commands. Probes and monitoring such as
+//! Zabbix' template read them. Each command has the access of a four-letter word.
 
 mod ensemble;
 mod fields;

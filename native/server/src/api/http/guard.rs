@@ -1,5 +1,6 @@
-//! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
-//! that the settings name, or credentials to which `/zookeeper/config` grants write permission.
+//! Applies the access table to HTTP requests, before their handlers run. An administrator has the
+//! token, or a certificate that the settings name, or credentials to which `/zookeeper/config`
+//! grants write permission.
 
 use core::net::IpAddr;
 use core::time::Duration;
@@ -180,7 +181,8 @@ async fn check_origin(
     )
 }
 
-/// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super user's, make no exception.
+/// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super
+/// user's, make no exception.
 pub(super) async fn check_reach(
     reach: Reach,
     site: &SiteHandle,
@@ -227,7 +229,8 @@ pub(super) struct Clearance {
 }
 
 impl Clearance {
-    /// Checks that the request may have all of this state, which can be newer than the one that the guard saw.
+    /// Checks that the request may have all of this state, which can be newer than the one that the
+    /// guard saw.
     pub(super) fn covers(self, machine: &Machine) -> Result<(), Refusal> {
         if self.ignores_acls || machine.hides_nothing() {
             Ok(())
@@ -316,7 +319,8 @@ async fn may_administer_by_default(
     Err(Refusal::forbidden(why).admins_only())
 }
 
-/// Whether the sender of a request has proved to be an administrator, or is one by the port that it uses.
+/// Whether the sender of a request has proved to be an administrator, or is one by the port that it
+/// uses.
 pub(super) async fn is_administrator(
     site: &SiteHandle,
     arrival: &Arrival,

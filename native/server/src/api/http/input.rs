@@ -1,4 +1,5 @@
-//! What a request says: its query, its JSON and its credentials. What is unknown or invalid is refused.
+//! What a request says: its query, its JSON and its credentials. What is unknown or invalid is
+//! refused.
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
@@ -82,14 +83,16 @@ impl Caller {
         })
     }
 
-    /// All identities of this client, or the error with which the node would refuse its credentials.
+    /// All identities of this client, or the error with which the node would refuse its
+    /// credentials.
     pub(super) fn identities(&self, view: View<'_>) -> Result<Vec<Identity>, Error> {
         view.identities(&self.address, &self.verified, &self.proofs)
     }
 }
 
-/// The credentials of a request, each with its scheme: `Authorization: Basic` as of `curl --user`, or a scheme of
-/// ZooKeeper, such as `Authorization: digest USER:PASSWORD`. A client may send several.
+/// The credentials of a request, each with its scheme: `Authorization: Basic` as of `curl --user`,
+/// or a scheme of ZooKeeper, such as `Authorization: digest USER:PASSWORD`. A client may send
+/// several.
 pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, Refusal> {
     const UNREADABLE: &str = "the Authorization header must be `digest USER:PASSWORD` or Basic, as sent by `curl --user USER:PASSWORD`";
     let read = |value: &header::HeaderValue| {

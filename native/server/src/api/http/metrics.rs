@@ -435,8 +435,8 @@ fn state(view: View<'_>, metrics: &mut Metrics) {
     metrics.put("gauge", "stamp_ahead_seconds", help, seconds);
 }
 
-/// Usage of each quota's subtree, and whether it exceeds the quota. Soft quotas have no other effect than
-/// these metrics.
+/// Usage of each quota's subtree, and whether it exceeds the quota. Soft quotas have no other
+/// effect than these metrics.
 fn quotas(view: View<'_>, metrics: &mut Metrics) {
     let tree = view.machine().tree();
     let quotas: Vec<_> = tree.quotas().take(QUOTAS_LISTED).collect();

@@ -1,5 +1,5 @@
-//! The ports that stand in for ZooKeeper's AdminServer and its Prometheus provider. Each has only its own routes, so that
-//! opening it exposes neither data nor administration.
+//! The ports that stand in for ZooKeeper's AdminServer and its Prometheus provider. Each has only
+//! its own routes, so that opening it exposes neither data nor administration.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -19,7 +19,8 @@ use crate::net::transport::Endpoint;
 #[derive(Clone)]
 pub(super) struct OwnPort;
 
-/// Puts routes behind the access table. As in ZooKeeper, they need no TLS. `admin-only` still applies.
+/// Puts routes behind the access table. As in ZooKeeper, they need no TLS. `admin-only` still
+/// applies.
 pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Router {
     let security = Arc::make_mut(&mut site.security);
     (security.allows_plain_clients, security.local_clients_only) = (true, false);

@@ -1,11 +1,13 @@
-//! The page, which is embedded in the binary. Browsers get it compressed, and only if it has changed.
+//! The page, which is embedded in the binary. Browsers get it compressed, and only if it has
+//! changed.
 
 use axum::http::HeaderMap;
 #[cfg(any(feature = "page", feature = "draft", test))]
 use axum::http::header;
 use axum::response::Response;
 
-/// Supported content codings (RFC 9110, section 8.4.1), best first, with the suffix of the compressed files.
+/// Supported content codings (RFC 9110, section 8.4.1), best first, with the suffix of the
+/// compressed files.
 #[cfg(any(feature = "page", feature = "draft", test))]
 const PACKINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
 
@@ -71,8 +73,8 @@ pub fn file(path: &str, _: &HeaderMap) -> Response {
         .into_response()
 }
 
-/// The content codings that the client accepts (RFC 9110, section 12.5.3), best first. Only a weight of 0
-/// counts: the smallest file is the best choice for every client.
+/// The content codings that the client accepts (RFC 9110, section 12.5.3), best first. Only a
+/// weight of 0 counts: the smallest file is the best choice for every client.
 #[cfg(any(feature = "page", feature = "draft", test))]
 fn accepted(headers: &HeaderMap) -> impl Iterator<Item = (&'static str, &'static str)> {
     let offers = |name: &str| {

@@ -30,8 +30,8 @@ use crate::net::transport::Endpoint;
 use crate::os::open_files::{Purpose, has_room};
 use crate::telemetry::incidents::note;
 
-/// A connection on which no whole request head arrives for this time is closed, also after earlier requests. What has
-/// become a WebSocket is no concern of this limit.
+/// A connection on which no whole request head arrives for this time is closed, also after earlier
+/// requests. What has become a WebSocket is no concern of this limit.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
 /// Limit on the head of a request, with room for cookies and a Kerberos token.
@@ -71,8 +71,9 @@ impl Routes {
     }
 }
 
-/// Whether a connection has the source address that the system chooses for a program on this machine. Other loopback
-/// addresses do not count, because proxies such as Istio's forward remote clients from them.
+/// Whether a connection has the source address that the system chooses for a program on this
+/// machine. Other loopback addresses do not count, because proxies such as Istio's forward remote
+/// clients from them.
 fn is_local(from: IpAddr, to: IpAddr) -> bool {
     let (from, to) = (from.to_canonical(), to.to_canonical());
     from == to

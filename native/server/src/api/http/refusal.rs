@@ -1,4 +1,5 @@
-//! Why a request to `/api/v1` is not carried out: a status code, and JSON in the words of the WebSocket.
+//! Why a request to `/api/v1` is not carried out: a status code, and JSON in the words of the
+//! WebSocket.
 
 use axum::Json;
 use axum::http::{StatusCode, header};
@@ -31,7 +32,8 @@ impl Refusal {
         }
     }
 
-    /// Marks a refusal that an administrator would not get, so that the page can ask for the admin token.
+    /// Marks a refusal that an administrator would not get, so that the page can ask for the admin
+    /// token.
     pub(super) const fn admins_only(mut self) -> Self {
         self.admins_only = true;
         self

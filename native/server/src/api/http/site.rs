@@ -1,10 +1,11 @@
-//! Access of HTTP handlers to the server's state, and the check which requests may change or read it.
+//! Access of HTTP handlers to the server's state, and the check which requests may change or read
+//! it.
 //!
-//! Pages of other sites must not use the server through a visitor's browser. A browser sends an `Origin` with
-//! every request that opens a WebSocket or changes something. It must be this server or an allowed
-//! origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and may use any
-//! name. A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells
-//! browsers by another header.
+//! Pages of other sites must not use the server through a visitor's browser. A browser sends an
+//! `Origin` with every request that opens a WebSocket or changes something. It must be this server
+//! or an allowed origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and
+//! may use any name. A browser sends a plain GET without one too: if it shows znodes, [`may_read`]
+//! tells browsers by another header.
 
 use core::net::IpAddr;
 use std::rc::Rc;
@@ -35,12 +36,12 @@ pub struct Site {
     pub node: core::cell::OnceCell<NodeHandle>,
 }
 
-/// Limit on the calls from HTTP handlers that wait for the driver's thread. Further handlers wait to send
-/// theirs.
+/// Limit on the calls from HTTP handlers that wait for the driver's thread. Further handlers wait
+/// to send theirs.
 const WAITING_CALLS: usize = 1_000;
 
-/// Runs closures on the driver's thread, where the [`Site`] lives. axum requires handlers that can move
-/// between threads.
+/// Runs closures on the driver's thread, where the [`Site`] lives. axum requires handlers that can
+/// move between threads.
 #[derive(Clone)]
 pub(super) struct SiteHandle {
     calls: mpsc::Sender<SiteCall>,
@@ -186,7 +187,8 @@ pub(super) fn text_of(headers: &HeaderMap, name: header::HeaderName) -> Option<S
 }
 
 /// Checks `Host` and `Origin` of a request. Pages of other sites cannot forge their `Origin`.
-/// Checking `Host` protects against DNS rebinding, where another site's name resolves to this server.
+/// Checking `Host` protects against DNS rebinding, where another site's name resolves to this
+/// server.
 pub(super) fn may_enter(
     host: Option<&str>,
     origin: Option<&str>,
@@ -216,8 +218,9 @@ pub(super) fn may_enter(
     Ok(())
 }
 
-/// Checks the `Host` of a GET that shows znodes. A browser sends no `Origin` with it, but always `Accept-Encoding`, which
-/// pages can neither change nor remove. A page that reaches this server by DNS rebinding has a public name.
+/// Checks the `Host` of a GET that shows znodes. A browser sends no `Origin` with it, but always
+/// `Accept-Encoding`, which pages can neither change nor remove. A page that reaches this server by
+/// DNS rebinding has a public name.
 pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refusal> {
     let host = text_of(headers, header::HOST);
     let host = host.ok_or_else(|| Refusal::bad_request("the Host header is missing"))?;
@@ -241,8 +244,8 @@ fn is_safe_name(host: &str, names: &[String]) -> bool {
         || names.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// Whether no site of the internet can have this name: it has no dot, or ends with a word that is reserved for private
-/// networks.
+/// Whether no site of the internet can have this name: it has no dot, or ends with a word that is
+/// reserved for private networks.
 fn is_private(name: &str) -> bool {
     const RESERVED: [&str; 8] = [
         ".svc",

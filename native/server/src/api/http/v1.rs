@@ -1,4 +1,5 @@
-//! The routes of `/api/v1`. `otterkeeper_api::openapi` describes them for people and for generators of clients.
+//! The routes of `/api/v1`. `otterkeeper_api::openapi` describes them for people and for generators
+//! of clients.
 
 pub(super) mod backup;
 pub(super) mod clients;
@@ -46,7 +47,8 @@ pub(super) fn router() -> Router<SiteHandle> {
         .layer(DefaultBodyLimit::disable())
 }
 
-/// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
+/// The routes that the description has, by their paths there. Each needs a row in
+/// `access_table.rs`.
 fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 25] {
     [
         ("/api/v1", get(describe)),

@@ -1,4 +1,5 @@
-//! The half of a connection that the node talks to: it turns replies and events into frames, and counts what is open.
+//! The half of a connection that the node talks to: it turns replies and events into frames, and
+//! counts what is open.
 
 use core::cell::RefCell;
 use core::mem;
@@ -34,7 +35,8 @@ pub(super) struct Outbox {
     pub(super) window: Window,
     /// Set while the connection's task sleeps.
     pub(super) asleep: Option<Waker>,
-    /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
+    /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no
+    /// other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
     pub(super) session_ms: Option<u32>,
@@ -106,7 +108,8 @@ impl Outbox {
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
     pub(super) node: NodeHandle,
-    /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up on them.
+    /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up
+    /// on them.
     pub(super) wants_causes: bool,
     pub(super) wants_reply_cache: bool,
 }

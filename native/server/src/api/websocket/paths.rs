@@ -1,5 +1,6 @@
-//! Refuses invalid paths before the node sees them. ZooKeeper's own clients do so themselves; a program with a
-//! WebSocket would be told that there is no such znode, or wait for events that never come.
+//! Refuses invalid paths before the node sees them. ZooKeeper's own clients do so themselves; a
+//! program with a WebSocket would be told that there is no such znode, or wait for events that
+//! never come.
 
 use std::borrow::Cow;
 
@@ -13,8 +14,8 @@ pub(super) fn complaint(request: &Request) -> Option<String> {
     Some(format!("{asked:?} is not a valid path: {why}"))
 }
 
-/// The path of a request. What a `sync` and a list of ephemeral znodes name need not be a path, and the results of
-/// several operations at once say which of them is wrong.
+/// The path of a request. What a `sync` and a list of ephemeral znodes name need not be a path, and
+/// the results of several operations at once say which of them is wrong.
 fn path_of(request: &Request) -> Option<Cow<'_, str>> {
     Some(match request {
         Request::Read(read) | Request::Latest(read) => return path_of_read(read),

@@ -1,4 +1,5 @@
-//! Collects what the four-letter words show: from the node, from the connections, and from the process.
+//! Collects what the four-letter words show: from the node, from the connections, and from the
+//! process.
 
 use std::path::Path;
 
@@ -25,7 +26,8 @@ impl Monitor {
 }
 
 impl Server {
-    /// As `facts`, for a word that came from `address`. As in ZooKeeper, `cons` lists that connection too.
+    /// As `facts`, for a word that came from `address`. As in ZooKeeper, `cons` lists that
+    /// connection too.
     pub(super) fn facts_for(&self, word: &str, address: &str) -> (Facts, MoreFacts) {
         let (mut facts, more) = self.facts(word);
         if word == "cons" {

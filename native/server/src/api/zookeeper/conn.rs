@@ -1,6 +1,7 @@
-//! One TCP connection of a ZooKeeper client: it cuts frames out of what the socket has, passes all of them to the
-//! node, and writes all replies that are there with one call. A connection that idles holds no buffers. It knows when
-//! to stop reading and when to close, but not what requests mean.
+//! One TCP connection of a ZooKeeper client: it cuts frames out of what the socket has, passes all
+//! of them to the node, and writes all replies that are there with one call. A connection that
+//! idles holds no buffers. It knows when to stop reading and when to close, but not what requests
+//! mean.
 
 mod login;
 mod outbox;
@@ -176,16 +177,18 @@ struct Connection {
     out: Rc<RefCell<Outbox>>,
     stage: Stage,
     sasl: Sasl,
-    /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
+    /// Ends a handshake that takes too long, and a closing connection whose client takes no more
+    /// bytes.
     limit: Option<Pin<Box<Sleep>>>,
     /// When a client whose read waits gets a pong that it has not asked for.
     pong_timer: Option<Pin<Box<Sleep>>>,
-    /// For each read that brought packets: the count of replies that answers all of them, and the time of the read.
+    /// For each read that brought packets: the count of replies that answers all of them, and the
+    /// time of the read.
     marks: VecDeque<(u64, Instant)>,
     /// The highest zxid that the client had seen when it connected.
     seen: Index,
-    /// The next request, if it waits for its turn or for room at the node. ZooKeeper's clients before 3.7 do not know
-    /// the error for a server under load.
+    /// The next request, if it waits for its turn or for room at the node. ZooKeeper's clients
+    /// before 3.7 do not know the error for a server under load.
     held: Option<Box<Ask>>,
     /// The bytes that the last read brought.
     last_read: usize,
@@ -246,9 +249,9 @@ impl Connection {
         }
     }
 
-    /// Does everything that can be done without waiting. On return the task is registered with the socket, the timer
-    /// and the out-buffer, which can bring more work. Returns whether it waits for the next
-    /// request.
+    /// Does everything that can be done without waiting. On return the task is registered with the
+    /// socket, the timer and the out-buffer, which can bring more work. Returns whether it waits
+    /// for the next request.
     fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         self.out.borrow_mut().asleep = None;
         loop {
@@ -355,8 +358,8 @@ impl Connection {
             }
             return Ok(read);
         }
-        // Part of a frame is here already. Memory grows with the bytes that have come, never with the length that the
-        // frame claims.
+        // Part of a frame is here already. Memory grows with the bytes that have come, never with
+        // the length that the frame claims.
         let end = self.announced().map_or(0, |length| 4 + length);
         let mut rest = core::mem::take(&mut self.rest);
         let before = rest.len();
@@ -400,8 +403,8 @@ impl Connection {
         }
     }
 
-    /// Passes on the complete frames at the front of `buffer`, as long as the connection may read. Returns whether
-    /// there was one.
+    /// Passes on the complete frames at the front of `buffer`, as long as the connection may read.
+    /// Returns whether there was one.
     fn decode_frames(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
         let before = self.out.borrow().window.asked();
         let now = self.server.node.now();

@@ -1,4 +1,5 @@
-//! Decodes the frames of a client into requests. Meaning and permission of a request are checked by the core.
+//! Decodes the frames of a client into requests. Meaning and permission of a request are checked by
+//! the core.
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, SessionId};
@@ -92,8 +93,8 @@ pub(super) const fn letters(op: i32) -> &'static str {
 pub struct Hello {
     /// The session that the client asks for.
     pub connect: Connect,
-    /// Whether the packet ends with a read-only byte. The reply must have one exactly then, because older
-    /// clients drop the connection otherwise (ClickHouse#53749).
+    /// Whether the packet ends with a read-only byte. The reply must have one exactly then, because
+    /// older clients drop the connection otherwise (ClickHouse#53749).
     pub long: bool,
 }
 
@@ -135,8 +136,8 @@ pub struct Packet {
     pub body: Result<Request, Refusal>,
 }
 
-/// The xid and token of a SASL packet, or `None` for other packets. The connection answers SASL packets
-/// without the node.
+/// The xid and token of a SASL packet, or `None` for other packets. The connection answers SASL
+/// packets without the node.
 ///
 /// # Errors
 /// If the packet ends early.
@@ -167,8 +168,9 @@ pub(super) fn is_write(frame: &[u8]) -> bool {
     })
 }
 
-/// The xid and the path of a `getData` without a watch, the most frequent request. `None` for all others, for unusual
-/// paths, and for `/zookeeper/config` and the feature flags, whose replies are rewritten.
+/// The xid and the path of a `getData` without a watch, the most frequent request. `None` for all
+/// others, for unusual paths, and for `/zookeeper/config` and the feature flags, whose replies are
+/// rewritten.
 pub(super) fn get_data(frame: &[u8]) -> Option<(i32, &str)> {
     let (&[xid, op, length], _) = frame.as_chunks().0.split_first_chunk()?;
     if i32::from_be_bytes(op) != op::GET_DATA {
@@ -208,8 +210,8 @@ impl From<Malformed> for Refusal {
 
 /// Reads a packet. Bytes after the last known field are ignored, as ZooKeeper does.
 ///
-/// If the packet has no complete header, or if it is an auth packet that ends early. The connection is closed
-/// without a reply.
+/// If the packet has no complete header, or if it is an auth packet that ends early. The connection
+/// is closed without a reply.
 pub fn packet(frame: &Bytes) -> Result<Packet, Malformed> {
     let mut reader = Reader::new(frame);
     let (xid, op) = (reader.int()?, reader.int()?);
@@ -299,9 +301,9 @@ fn auth(reader: &mut Reader<'_>) -> Result<Request, Malformed> {
     })
 }
 
-/// Reads a create, which has other rules `inside` a multi, as in ZooKeeper. There the flags alone can make a
-/// container and cancel a TTL. TTL flags without the TTL operation, or a missing ACL, make the whole multi
-/// invalid.
+/// Reads a create, which has other rules `inside` a multi, as in ZooKeeper. There the flags alone
+/// can make a container and cancel a TTL. TTL flags without the TTL operation, or a missing ACL,
+/// make the whole multi invalid.
 pub(super) fn create(op: i32, reader: &mut Reader<'_>, inside: bool) -> Result<Op, Refusal> {
     let (path, data) = (reader.text()?, reader.buffer()?);
     if inside && op != op::CREATE_TTL && reader.is_null() {
@@ -321,14 +323,15 @@ pub(super) fn create(op: i32, reader: &mut Reader<'_>, inside: bool) -> Result<O
         }
         _ => op,
     };
-    // The core refuses a TTL of 0 with the error that ZooKeeper gives. It stands for all operations whose
-    // flags do not fit.
+    // The core refuses a TTL of 0 with the error that ZooKeeper gives. It stands for all operations
+    // whose flags do not fit.
     let mode = match (op, flags) {
         (op::CREATE_TTL, 5) => CreateMode::Ttl { ms: ttl },
         (op::CREATE_TTL, 6) => CreateMode::TtlSequential { ms: ttl },
         (op::CREATE_TTL, 0..=4) | (_, 5 | 6) => CreateMode::Ttl { ms: 0 },
         (op::CREATE_TTL, _) if inside => CreateMode::Ttl { ms: 0 },
-        // Only the operation makes a container. With other operations, this flag means a persistent znode.
+        // Only the operation makes a container. With other operations, this flag means a persistent
+        // znode.
         (op::CREATE_CONTAINER, 0 | 1 | 4) => CreateMode::Container,
         (op::CREATE_CONTAINER, 2 | 3) => CreateMode::ContainerSequential,
         (_, 0 | 4) => CreateMode::Persistent,
@@ -404,7 +407,8 @@ fn watch_kind(reader: &mut Reader<'_>) -> Result<WatchKind, Malformed> {
     })
 }
 
-/// Reads headers and records until the header that ends a multi. Any invalid part makes the whole request invalid.
+/// Reads headers and records until the header that ends a multi. Any invalid part makes the whole
+/// request invalid.
 pub(super) fn parts<T>(
     reader: &mut Reader<'_>,
     mut part: impl FnMut(i32, &mut Reader<'_>) -> Result<T, Malformed>,

@@ -13,7 +13,8 @@ const PING: i32 = -2;
 /// One very long name must not reserve as much for each of its siblings.
 const MOST_RESERVED_PER_NAME: usize = 256;
 
-/// What a connection must know of a packet when its reply comes. It travels through the node as the request's tag.
+/// What a connection must know of a packet when its reply comes. It travels through the node as the
+/// request's tag.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Tag {
     /// The first packet.
@@ -134,8 +135,8 @@ pub(super) fn reply(out: &mut Vec<u8>, xid: i32, op: i32, reply: &Reply) {
     }
 }
 
-/// The reply to a multi or a multi-read in ClickHouse Keeper's format, given the operations of its parts. Unlike in
-/// ZooKeeper's, a read that failed keeps its operation and has no body.
+/// The reply to a multi or a multi-read in ClickHouse Keeper's format, given the operations of its
+/// parts. Unlike in ZooKeeper's, a read that failed keeps its operation and has no body.
 pub(super) fn keeper_multi(out: &mut Vec<u8>, xid: i32, op: i32, parts: &[i32], whole: &Reply) {
     let results = match &whole.result {
         Ok(Response::Multi(results))
@@ -294,8 +295,8 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
     }
 }
 
-/// One header and body for each operation, then the header that ends the list. A failed operation carries its
-/// error code twice.
+/// One header and body for each operation, then the header that ends the list. A failed operation
+/// carries its error code twice.
 fn multi(out: &mut Vec<u8>, results: &[Result<Response, Error>]) {
     for result in results {
         match result {

@@ -1,5 +1,5 @@
-//! Four-letter words. A connection whose first four bytes are such a word gets a text and is closed.
-//! Monitoring agents parse these texts, so they equal ZooKeeper's exactly.
+//! Four-letter words. A connection whose first four bytes are such a word gets a text and is
+//! closed. Monitoring agents parse these texts, so they equal ZooKeeper's exactly.
 
 use core::fmt::{self, Write};
 
@@ -18,8 +18,8 @@ pub use facts::{Conf, Connection, Facts, Session};
 use facts::Millis;
 pub(super) use facts::MoreFacts;
 
-/// Version in `srvr`, `mntr` and `envi`. It begins with the version of ZooKeeper whose protocol the server
-/// speaks, because clients compare its digits. The Go client needs the date in this form.
+/// Version in `srvr`, `mntr` and `envi`. It begins with the version of ZooKeeper whose protocol the
+/// server speaks, because clients compare its digits. The Go client needs the date in this form.
 pub const VERSION: &str = concat!(
     "3.9.5-otterkeeper-",
     env!("CARGO_PKG_VERSION"),
@@ -32,11 +32,12 @@ pub const ALL: &[&str] = &[
     "stat", "wchc", "wchp", "wchs",
 ];
 
-/// The words that are answered by default: they change nothing, reveal no paths or sessions, and are cheap.
+/// The words that are answered by default: they change nothing, reveal no paths or sessions, and
+/// are cheap.
 const HARMLESS: &[&str] = &["envi", "isro", "mntr", "ruok", "srvr", "stat"];
 
-/// ZooKeeper's words for tracing. They are recognised but never answered, because the server has no such
-/// trace.
+/// ZooKeeper's words for tracing. They are recognised but never answered, because the server has no
+/// such trace.
 const OTHERS: &[&str] = &["gtmk", "stmk"];
 
 const NOT_SERVING: &str = "This ZooKeeper instance is not currently serving requests";
@@ -50,8 +51,9 @@ pub struct Allowed {
 }
 
 impl Allowed {
-    /// Parses the value of `--four-letter-words`: words with commas between them. A `*` among them stands for all. As
-    /// with ZooKeeper, `srvr` is always allowed, because its own scripts need it.
+    /// Parses the value of `--four-letter-words`: words with commas between them. A `*` among them
+    /// stands for all. As with ZooKeeper, `srvr` is always allowed, because its own scripts need
+    /// it.
     #[must_use]
     pub fn parse(list: &str) -> Self {
         let listed = || list.split(',').map(str::trim);
@@ -94,8 +96,8 @@ impl Default for Allowed {
     }
 }
 
-/// The four-letter word that the first bytes of a connection are, if any. As lengths, the ASCII codes of all
-/// words exceed the limit of a packet.
+/// The four-letter word that the first bytes of a connection are, if any. As lengths, the ASCII
+/// codes of all words exceed the limit of a packet.
 pub fn recognise(bytes: [u8; 4]) -> Option<&'static str> {
     let mut known = ALL.iter().chain(OTHERS);
     known.find(|word| word.as_bytes() == bytes).copied()
@@ -109,8 +111,9 @@ impl Allowed {
     }
 }
 
-/// The refusal of a word that `admin-only` keeps from a client with these verified identities. On this port only a
-/// certificate makes an administrator, and not even that if administration has a port of its own.
+/// The refusal of a word that `admin-only` keeps from a client with these verified identities. On
+/// this port only a certificate makes an administrator, and not even that if administration has a
+/// port of its own.
 pub(super) fn refusal(word: &str, security: &Security, ids: &[Identity]) -> Option<String> {
     let part = Access::of_word(word)?.part()?;
     let is_administrator =

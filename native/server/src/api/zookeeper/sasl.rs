@@ -1,5 +1,6 @@
-//! DIGEST-MD5 (RFC 2831) in the form that ZooKeeper's clients use: service `zookeeper`, host `zk-sasl-md5`,
-//! quality of protection `auth`. Each connection has one conversation, whose outcome is the name of the user.
+//! DIGEST-MD5 (RFC 2831) in the form that ZooKeeper's clients use: service `zookeeper`, host
+//! `zk-sasl-md5`, quality of protection `auth`. Each connection has one conversation, whose outcome
+//! is the name of the user.
 
 use core::mem;
 use std::collections::BTreeMap;
@@ -103,7 +104,8 @@ pub fn read_sasl_token(token: &[u8]) -> bool {
 /// The hash of user, realm and password.
 type Secret = [u8; 16];
 
-/// The RFC and Java hash a name or password in Latin-1 if it fits. Python's clients always hash UTF-8.
+/// The RFC and Java hash a name or password in Latin-1 if it fits. Python's clients always hash
+/// UTF-8.
 fn secrets(user: &str, password: &str) -> [Secret; 2] {
     let latin_1 = |text: &str| {
         let bytes: Result<Vec<u8>, _> = text.chars().map(u8::try_from).collect();
@@ -152,8 +154,8 @@ fn is_same(a: &str, b: &str) -> bool {
     a.len() == b.len() && apart == 0
 }
 
-/// Parses `key=value,key="value"`, where a backslash quotes the next character. `None` if the text is invalid
-/// or repeats a key.
+/// Parses `key=value,key="value"`, where a backslash quotes the next character. `None` if the text
+/// is invalid or repeats a key.
 fn fields(text: &str) -> Option<BTreeMap<&str, String>> {
     let mut fields = BTreeMap::new();
     let mut rest = text.trim();
@@ -253,8 +255,8 @@ mod tests {
         assert!(matches!(unasked, Ok(Step::Challenge(_))), "{unasked:?}");
     }
 
-    /// RFC 2831, section 4, has an example with another realm. The expected values were computed with
-    /// Python's hashlib for this realm.
+    /// RFC 2831, section 4, has an example with another realm. The expected values were computed
+    /// with Python's hashlib for this realm.
     #[test]
     fn hashes_are_those_of_the_rfc() {
         let [secret, _] = secrets("chris", "secret");

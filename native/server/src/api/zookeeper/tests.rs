@@ -415,8 +415,8 @@ fn a_multi_with_a_read_in_it_is_refused_whole() {
     check_packet(text, 4, 14, Err(Error::MarshallingError.into()));
 }
 
-/// Inside a multi, flags without a TTL make the other kind of znode, as in ZooKeeper. Unknown flags are
-/// refused.
+/// Inside a multi, flags without a TTL make the other kind of znode, as in ZooKeeper. Unknown flags
+/// are refused.
 #[test]
 fn the_flags_of_a_ttl_create_in_a_multi_decide() {
     let modes = [

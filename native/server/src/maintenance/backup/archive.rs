@@ -1,5 +1,6 @@
-//! The directory of scheduled backups. A member owns the files named `otterkeeper-CLUSTER-MEMBER-TIME.backup` with its own
-//! cluster and number, so members can share a directory, and a new cluster never deletes the backups of an old one.
+//! The directory of scheduled backups. A member owns the files named
+//! `otterkeeper-CLUSTER-MEMBER-TIME.backup` with its own cluster and number, so members can share a
+//! directory, and a new cluster never deletes the backups of an old one.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Seek, Write};

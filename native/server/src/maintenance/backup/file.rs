@@ -1,4 +1,5 @@
-//! The bytes of a backup, piece by piece, so that neither writing nor verifying one needs it all in memory.
+//! The bytes of a backup, piece by piece, so that neither writing nor verifying one needs it all in
+//! memory.
 
 use std::io::{self, BufRead};
 

@@ -1,4 +1,5 @@
-//! The part of `serve --check` that looks at files. It changes nothing, so it can run beside the server.
+//! The part of `serve --check` that looks at files. It changes nothing, so it can run beside the
+//! server.
 
 use std::net::{ToSocketAddrs, UdpSocket};
 use std::path::{Path, absolute};
@@ -16,8 +17,8 @@ use crate::storage::identity::Identity;
 use crate::storage::store::{self, Store};
 use crate::telemetry::certificate_expiry;
 
-/// Checks the files that a start would use, and returns the warnings that it would log about them. Secrets are read with
-/// the settings.
+/// Checks the files that a start would use, and returns the warnings that it would log about them.
+/// Secrets are read with the settings.
 ///
 /// # Errors
 /// A list of every file that cannot be used.

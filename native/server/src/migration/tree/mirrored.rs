@@ -91,7 +91,8 @@ impl Tree {
         Ok(paths)
     }
 
-    /// The next request to a mirror whose mark has this version. It takes some of the changed paths.
+    /// The next request to a mirror whose mark has this version. It takes some of the changed
+    /// paths.
     pub(crate) fn next_request(
         &mut self,
         changed: &mut BTreeSet<Box<str>>,
@@ -120,7 +121,8 @@ impl Tree {
                 break;
             }
         }
-        // The sessions come with the request that ends the mirror, so that none can expire or be resumed before.
+        // The sessions come with the request that ends the mirror, so that none can expire or be
+        // resumed before.
         let is_last =
             |change: &MirroredChange| change.path == path::MIRROR && change.znode.is_none();
         if !self.sessions.is_empty() && changes.iter().any(is_last) {

@@ -34,8 +34,8 @@ impl Tree {
         sessions.map(|(id, ms)| (SessionId(*id), *ms)).collect()
     }
 
-    /// Keeps all sessions, including those whose id looks like a time to live. Server 255 makes such ids if it started
-    /// within 2^24 ms of its machine's boot.
+    /// Keeps all sessions, including those whose id looks like a time to live. Server 255 makes
+    /// such ids if it started within 2^24 ms of its machine's boot.
     pub fn keep_sessions(&mut self) -> Settled {
         self.settle_sessions(true)
     }

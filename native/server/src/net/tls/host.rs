@@ -1,4 +1,5 @@
-//! Whether a member's certificate belongs to the machine that shows it, by the rules of ZooKeeper's `ZKTrustManager`.
+//! Whether a member's certificate belongs to the machine that shows it, by the rules of ZooKeeper's
+//! `ZKTrustManager`.
 
 use core::net::IpAddr;
 use std::net::ToSocketAddrs;
@@ -9,7 +10,8 @@ use rustls::server::ParsedCertificate;
 use tokio::task::spawn_blocking;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-/// Whether the certificate names the address, or else its host name: the one that was dialled, or that of reverse DNS.
+/// Whether the certificate names the address, or else its host name: the one that was dialled, or
+/// that of reverse DNS.
 pub(super) async fn fits(own: &CertificateDer<'_>, ip: IpAddr, dialled: Option<&str>) -> bool {
     let ip = ip.to_canonical();
     if names(own, &ip.to_string()) {
@@ -33,7 +35,8 @@ pub(super) fn may_fit(own: &CertificateDer<'_>, host: &str) -> bool {
     names(own, host) || addresses.any(|address| names_address(address.ip()))
 }
 
-/// The common name counts only without alternative names, as in the certificates of ZooKeeper's own guide.
+/// The common name counts only without alternative names, as in the certificates of ZooKeeper's own
+/// guide.
 fn names(own: &CertificateDer<'_>, host: &str) -> bool {
     let Ok((_, parsed)) = X509Certificate::from_der(own) else {
         return false;

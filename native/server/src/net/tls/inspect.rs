@@ -41,7 +41,8 @@ pub(super) fn validities(
     Ok(parsed.collect())
 }
 
-/// Why members and the command line will refuse the first certificate in `pem`, although other clients may accept it.
+/// Why members and the command line will refuse the first certificate in `pem`, although other
+/// clients may accept it.
 pub(super) fn flaw(pem: &[u8], file: &Path) -> Option<String> {
     let chain = pem::certificates(pem, file).ok()?;
     let (_, own) = X509Certificate::from_der(chain.first()?).ok()?;

@@ -113,7 +113,8 @@ impl Each<Source> {
 }
 
 impl Each<Content> {
-    /// Deriving keys from passwords is slow on purpose, so this is only for files that have changed.
+    /// Deriving keys from passwords is slow on purpose, so this is only for files that have
+    /// changed.
     pub(super) fn decode(&self) -> io::Result<Each<Pem>> {
         self.map(|Content { source, bytes }| {
             let password = source.password.as_ref().map(Secret::text);

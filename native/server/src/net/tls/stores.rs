@@ -1,4 +1,5 @@
-//! Turns Java's key stores (PKCS12 and JKS) and encrypted keys into plain PEM, in memory. The content tells the format.
+//! Turns Java's key stores (PKCS12 and JKS) and encrypted keys into plain PEM, in memory. The
+//! content tells the format.
 
 use core::fmt::Display;
 use std::io;
@@ -20,7 +21,8 @@ enum Entry {
     Trusted(Vec<u8>),
 }
 
-/// The certificate chain and the private key in `bytes`, the content of `file`. Plain PEM is returned as it is.
+/// The certificate chain and the private key in `bytes`, the content of `file`. Plain PEM is
+/// returned as it is.
 ///
 /// # Errors
 /// If the password does not open it, or a store has not exactly one key.
@@ -45,8 +47,8 @@ pub(crate) fn identity(bytes: &[u8], file: &Path, password: Option<&str>) -> io:
     }
 }
 
-/// The certificates that Java would trust in `bytes`, the content of `file`: those marked as trusted, and the first of each
-/// key's chain. PEM is returned as it is.
+/// The certificates that Java would trust in `bytes`, the content of `file`: those marked as
+/// trusted, and the first of each key's chain. PEM is returned as it is.
 ///
 /// # Errors
 /// If the password does not open it, or a store has no such certificate.
@@ -141,7 +143,8 @@ fn jks(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, String> {
     store.aliases().iter().map(entry).collect()
 }
 
-/// Checks the digest of a JKS store. The library does so last, after it has allocated whatever a damaged length says.
+/// Checks the digest of a JKS store. The library does so last, after it has allocated whatever a
+/// damaged length says.
 fn is_intact(bytes: &[u8], password: &[u8]) -> bool {
     bytes
         .split_last_chunk::<20>()

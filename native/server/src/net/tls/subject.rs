@@ -1,5 +1,5 @@
-//! The subject of a certificate as ZooKeeper writes it, which is the identity in the scheme `x509`: RFC 2253, as Java's
-//! `X500Principal.getName` has it.
+//! The subject of a certificate as ZooKeeper writes it, which is the identity in the scheme `x509`:
+//! RFC 2253, as Java's `X500Principal.getName` has it.
 
 use x509_parser::asn1_rs::{Tag, ToDer};
 use x509_parser::prelude::{AttributeTypeAndValue, FromDer, X509Certificate};

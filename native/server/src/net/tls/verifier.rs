@@ -1,6 +1,6 @@
-//! How a member checks the certificate of a member that it dials. Which member answers is known by its replica id, and
-//! members move: so the names in the certificate do not count here. `host` checks them if
-//! the settings ask for it.
+//! How a member checks the certificate of a member that it dials. Which member answers is known by
+//! its replica id, and members move: so the names in the certificate do not count here. `host`
+//! checks them if the settings ask for it.
 
 use std::io;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
-//! How members recognise each other: by a secret that all of them know, or by certificates that only they have.
+//! How members recognise each other: by a secret that all of them know, or by certificates that
+//! only they have.
 //!
-//! Each end proves the secret without sending it, by a checksum over what belongs to this connection alone. So nothing
-//! that was heard on one connection is a proof on another.
+//! Each end proves the secret without sending it, by a checksum over what belongs to this
+//! connection alone. So nothing that was heard on one connection is a proof on another.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -98,7 +99,8 @@ impl Peers {
         secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
     }
 
-    /// Decides whether the server that sent `hello` is one that may know the members. `end` is its own.
+    /// Decides whether the server that sent `hello` is one that may know the members. `end` is its
+    /// own.
     pub(in crate::peer) fn recognise(
         &self,
         hello: &Hello,

@@ -1,5 +1,5 @@
-//! The first frame each way on a connection between members, in JSON. `admission` decides what follows from
-//! it.
+//! The first frame each way on a connection between members, in JSON. `admission` decides what
+//! follows from it.
 
 use core::ops::Deref;
 use std::io;
@@ -26,10 +26,11 @@ pub(in crate::peer) const HANDSHAKE_BYTES: usize = 64 << 10;
 #[serde(rename_all = "lowercase")]
 pub(in crate::peer) enum Handshake<H = Hello> {
     Hello(H),
-    /// Asks a server who it is: a member asks one that is to be added, and an empty server asks its peers. The reply is a
-    /// `Hello`, and then the connection is closed.
+    /// Asks a server who it is: a member asks one that is to be added, and an empty server asks its
+    /// peers. The reply is a `Hello`, and then the connection is closed.
     Meet(H),
-    /// The connection is refused. Versions up to 0.1.1 exit if the refusal is final; later ones wait.
+    /// The connection is refused. Versions up to 0.1.1 exit if the refusal is final; later ones
+    /// wait.
     Refused {
         #[serde(rename = "sentence")]
         message: String,

@@ -1,4 +1,5 @@
-//! The bytes of the last append of a step. Followers that are equally far get the same entries, which are encoded once.
+//! The bytes of the last append of a step. Followers that are equally far get the same entries,
+//! which are encoded once.
 
 use core::cell::RefCell;
 
@@ -8,8 +9,8 @@ use otterkeeper_node::raft::message::Message as RaftMessage;
 use otterkeeper_node::wire;
 use otterkeeper_node::wire::message::PeerMessage;
 
-/// What distinguishes the appends of one step: the leader's term, the entry before the first, the number of entries, and
-/// the commit index. All of them come from the log of one leader.
+/// What distinguishes the appends of one step: the leader's term, the entry before the first, the
+/// number of entries, and the commit index. All of them come from the log of one leader.
 type Key = (Term, LogId, usize, Index);
 
 #[derive(Default)]

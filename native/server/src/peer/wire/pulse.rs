@@ -1,5 +1,5 @@
-//! What a member tells a peer with each ping: its time, whether its disk has room, and which entries the members have
-//! acknowledged.
+//! What a member tells a peer with each ping: its time, whether its disk has room, and which
+//! entries the members have acknowledged.
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
@@ -9,7 +9,8 @@ use otterkeeper_node::lifecycle::Mark;
 /// Limit on the pairs in one pulse. A WebSocket's ping carries at most 125 bytes.
 const PAIRS: usize = 7;
 
-/// The mark of no replica. Its pair says that the sender's disk is nearly full; members of earlier versions ignore it.
+/// The mark of no replica. Its pair says that the sender's disk is nearly full; members of earlier
+/// versions ignore it.
 const NO_ROOM: Mark = Mark(0);
 
 #[derive(Clone, PartialEq, Eq, Debug)]

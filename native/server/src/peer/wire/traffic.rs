@@ -22,7 +22,8 @@ pub(in crate::peer) struct Traffic {
     /// Since when an answer to a ping has been awaited, and the longest wait that has ended lately.
     awaited_since: Cell<Option<Instant>>,
     longest_wait: Cell<Duration>,
-    /// When the peer gave its last sign of life that counts here: the answer to a ping or to a question.
+    /// When the peer gave its last sign of life that counts here: the answer to a ping or to a
+    /// question.
     heard: Cell<Option<Instant>>,
 }
 

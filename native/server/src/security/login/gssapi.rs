@@ -1,5 +1,6 @@
-//! A safe wrapper around the acceptor's part of GSS-API (RFC 2744). MIT's library is loaded at run time, so that only servers
-//! with a keytab need it. Its calls read and write files, and so they block.
+//! A safe wrapper around the acceptor's part of GSS-API (RFC 2744). MIT's library is loaded at run
+//! time, so that only servers with a keytab need it. Its calls read and write files, and so they
+//! block.
 
 use core::ffi::{CStr, c_char, c_int, c_void};
 use core::ptr::{null, null_mut};
@@ -32,7 +33,8 @@ struct Oid {
     elements: *const u8,
 }
 
-/// Both `gss_OID_set_desc` and `gss_key_value_set_desc` have a count and a pointer, but the counts differ in width.
+/// Both `gss_OID_set_desc` and `gss_key_value_set_desc` have a count and a pointer, but the counts
+/// differ in width.
 #[repr(C)]
 struct Set<Count, T> {
     count: Count,
@@ -62,7 +64,8 @@ impl Oid {
     }
 }
 
-/// Declares the library with these functions, each of which first takes a pointer to the minor status and returns the major one.
+/// Declares the library with these functions, each of which first takes a pointer to the minor
+/// status and returns the major one.
 macro_rules! library {
     ($($name:ident($($parameter:ty),*);)*) => {
         pub(super) struct Library {
@@ -72,7 +75,8 @@ macro_rules! library {
 
         impl Library {
             pub(super) fn load() -> Result<Arc<Self>, libloading::Error> {
-                // SAFETY: the signatures are those of gssapi.h and gssapi_ext.h, and the pointers never outlive `_loaded`.
+                // SAFETY: the signatures are those of gssapi.h and gssapi_ext.h, and the pointers
+                // never outlive `_loaded`.
                 unsafe {
                     let loaded = libloading::Library::new(LIBRARY)?;
                     Ok(Arc::new(Self {
@@ -152,7 +156,8 @@ impl Library {
         self.text_of(&full)
     }
 
-    /// The credential that accepts tickets for this principal, and no other mechanism than Kerberos.
+    /// The credential that accepts tickets for this principal, and no other mechanism than
+    /// Kerberos.
     pub(super) fn credential(&self, keytab: &CStr, principal: &str) -> Result<Owned<'_>, Error> {
         self.credential_of(keytab, &self.name(principal)?)
     }
@@ -199,7 +204,8 @@ impl Library {
             elements: &raw const source,
         };
         let mut credential = Owned::new(&self.gss_release_cred);
-        // SAFETY: everything that the sets point to outlives the call, and the null outputs are optional.
+        // SAFETY: everything that the sets point to outlives the call, and the null outputs are
+        // optional.
         self.call(|minor| unsafe {
             (self.gss_acquire_cred_from)(
                 minor,

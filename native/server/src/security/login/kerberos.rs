@@ -1,4 +1,5 @@
-//! The server's side of the SASL mechanism GSSAPI (RFC 4752). It needs the keytab alone, and never talks to a KDC.
+//! The server's side of the SASL mechanism GSSAPI (RFC 4752). It needs the keytab alone, and never
+//! talks to a KDC.
 
 use core::fmt;
 use std::ffi::CString;
@@ -21,7 +22,8 @@ const OFFER: [u8; 4] = [NO_SECURITY_LAYER, 1, 0, 0];
 /// How many threads logins may take from the pool that the rest of the server shares.
 const THREADS: usize = 4;
 
-/// Whether a client's first token is Kerberos': a tag, a length of up to five bytes, and the mechanism (RFC 2743, 3.1).
+/// Whether a client's first token is Kerberos': a tag, a length of up to five bytes, and the
+/// mechanism (RFC 2743, 3.1).
 pub(crate) fn begins_login(token: &[u8]) -> bool {
     let mut starts = token.windows(KERBEROS.len()).take(9);
     token.first() == Some(&0x60) && starts.any(|bytes| bytes == KERBEROS)
@@ -164,7 +166,8 @@ impl Acceptor {
         }
     }
 
-    /// The client's choice is followed by a name that it would like to have. Only the one in its ticket counts.
+    /// The client's choice is followed by a name that it would like to have. Only the one in its
+    /// ticket counts.
     fn finish(&self, mut login: Login, token: &[u8]) -> Result<Step, Failure> {
         let [NO_SECURITY_LAYER, _, _, _, ..] = login.context.unwrap(token)?[..] else {
             return Err(Failure::SecurityLayer);

@@ -16,7 +16,8 @@ pub(crate) struct Naming {
 }
 
 impl Naming {
-    /// The identity of an authenticated principal. One that the rules do not map keeps its full name.
+    /// The identity of an authenticated principal. One that the rules do not map keeps its full
+    /// name.
     pub(super) fn identity(&self, principal: &str, default_realm: Option<&str>) -> String {
         let mapped = self.mapped(principal, default_realm);
         mapped.unwrap_or_else(|| principal.to_owned())
@@ -194,7 +195,8 @@ impl Substitution {
 }
 
 impl Template {
-    /// References go up to `last`. As in Java, further digits belong to one only while it stays within that.
+    /// References go up to `last`. As in Java, further digits belong to one only while it stays
+    /// within that.
     fn new(text: &str, last: usize, has_escapes: bool) -> Result<Self, String> {
         let digit = |next: &char| next.to_digit(10).map(|digit| digit as usize);
         let (mut pieces, mut rest) = (Vec::new(), text.chars().peekable());

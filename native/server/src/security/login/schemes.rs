@@ -1,5 +1,5 @@
-//! Auth requests that the node cannot check: digests that do not use SHA-1, and ensemble names. Every API passes
-//! credentials through `Schemes` before the node sees them.
+//! Auth requests that the node cannot check: digests that do not use SHA-1, and ensemble names.
+//! Every API passes credentials through `Schemes` before the node sees them.
 
 use core::str::FromStr;
 
@@ -12,7 +12,8 @@ use sha2::Digest;
 
 use crate::security::identity;
 
-/// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds no identity for it.
+/// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds
+/// no identity for it.
 pub(crate) const SETTLED: &str = "ip";
 
 type Hash = fn(&[u8]) -> Vec<u8>;
@@ -84,11 +85,13 @@ impl Algorithm {
 pub(crate) struct Schemes {
     pub(crate) algorithm: Algorithm,
     pub(crate) super_digest: Option<String>,
-    /// The names of this cluster, where `*` stands for any. Without one, the `ensemble` scheme is unknown.
+    /// The names of this cluster, where `*` stands for any. Without one, the `ensemble` scheme is
+    /// unknown.
     pub(crate) ensembles: Vec<String>,
 }
 
-/// The client expects the cluster of this name. Its credentials stay as they are, so the node would refuse them.
+/// The client expects the cluster of this name. Its credentials stay as they are, so the node would
+/// refuse them.
 pub(crate) struct WrongEnsemble(pub(crate) String);
 
 impl Schemes {
@@ -100,8 +103,9 @@ impl Schemes {
         }
     }
 
-    /// Judges credentials in the node's place where necessary, and then changes their scheme so that the node only confirms
-    /// them. Returns the identities that the caller must give the client.
+    /// Judges credentials in the node's place where necessary, and then changes their scheme so
+    /// that the node only confirms them. Returns the identities that the caller must give the
+    /// client.
     pub(crate) fn settle(
         &self,
         scheme: &mut String,

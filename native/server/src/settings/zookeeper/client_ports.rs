@@ -1,4 +1,5 @@
-//! Where the servers of a ZooKeeper ensemble listen, according to a `zoo.cfg` or to the configuration that its leader sends.
+//! Where the servers of a ZooKeeper ensemble listen, according to a `zoo.cfg` or to the
+//! configuration that its leader sends.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -9,9 +9,11 @@ pub(super) fn parse(text: &str) -> BTreeMap<String, String> {
     lines.map(|(_, key, value)| (key, value)).collect()
 }
 
-/// The keys and values of a file in their order, each with the number of the line on which it begins.
+/// The keys and values of a file in their order, each with the number of the line on which it
+/// begins.
 ///
-/// Unlike Java, this strips a comment after a value, which ZooKeeper would treat as part of the number or the path.
+/// Unlike Java, this strips a comment after a value, which ZooKeeper would treat as part of the
+/// number or the path.
 pub(super) fn numbered(text: &str) -> Vec<(usize, String, String)> {
     let mut values = Vec::new();
     let text = text.replace("\r\n", "\n");

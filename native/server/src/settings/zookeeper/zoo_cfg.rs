@@ -1,7 +1,8 @@
 //! Translates the configuration of a ZooKeeper server into settings of this server.
 //!
-//! The translation fails closed: the server must not listen wider, trust more or demand less than ZooKeeper would.
-//! `sources` collects the keys, each step takes those that it translates, and `keys` judges the rest.
+//! The translation fails closed: the server must not listen wider, trust more or demand less than
+//! ZooKeeper would. `sources` collects the keys, each step takes those that it translates, and
+//! `keys` judges the rest.
 
 mod argument_file;
 pub mod control;
@@ -51,7 +52,8 @@ pub struct ZooCfg {
     pub(crate) predecessor: Predecessor,
 }
 
-/// A value of the form `server.N=HOST:PORT:PORT`, with an optional role and an optional address for clients.
+/// A value of the form `server.N=HOST:PORT:PORT`, with an optional role and an optional address for
+/// clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZooServer {
     /// HOST:PORT at which the leader takes the others.
@@ -96,8 +98,8 @@ impl ZooCfg {
         Ok(draft.settings)
     }
 
-    /// As `read`, for commands that open no port. They lack the server's flags, so only what concerns its number and
-    /// data directory is refused.
+    /// As `read`, for commands that open no port. They lack the server's flags, so only what
+    /// concerns its number and data directory is refused.
     ///
     /// # Errors
     /// If a file cannot be read, or one of the two is unknown.

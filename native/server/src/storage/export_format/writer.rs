@@ -38,8 +38,8 @@ impl Frozen {
         self.machine.read(SessionId(0), &read, &self.ids)
     }
 
-    /// The exported znodes. What the system keeps in its own znodes belongs to this cluster; quotas have their own
-    /// lines.
+    /// The exported znodes. What the system keeps in its own znodes belongs to this cluster; quotas
+    /// have their own lines.
     fn znodes(&self) -> impl Iterator<Item = (String, Znode<'_>)> {
         let quotas = path::prefix(path::QUOTA);
         let is_own = move |path: &str| path::is_system(path) || path.starts_with(&*quotas);
@@ -89,8 +89,8 @@ impl Frozen {
     }
 }
 
-/// Whether an entry names a user without the password's hash, as clients see it that may not change the ACL.
-/// Whether an entry looks as if its password hash had been left out.
+/// Whether an entry names a user without the password's hash, as clients see it that may not change
+/// the ACL. Whether an entry looks as if its password hash had been left out.
 #[must_use]
 pub fn is_hidden(entry: &Acl) -> bool {
     entry.scheme == "digest" && entry.id.ends_with(":x")

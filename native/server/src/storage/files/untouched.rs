@@ -1,4 +1,5 @@
-//! A directory that is only read. Opening a log repairs it, so changes are accepted here and forgotten.
+//! A directory that is only read. Opening a log repairs it, so changes are accepted here and
+//! forgotten.
 
 use std::path::PathBuf;
 use std::{fs, io};

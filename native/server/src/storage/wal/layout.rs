@@ -1,5 +1,5 @@
-//! Encoding of the log: groups and records. Any bytes decode to a value or to `None`, without a panic. `wal`
-//! decides where groups are written, and `recover` what an unreadable group means.
+//! Encoding of the log: groups and records. Any bytes decode to a value or to `None`, without a
+//! panic. `wal` decides where groups are written, and `recover` what an unreadable group means.
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
@@ -9,11 +9,12 @@ use otterkeeper_node::node::Records;
 use otterkeeper_node::raft::message::{Entry, Payload, SnapshotMeta, Vote};
 use otterkeeper_node::wire;
 
-/// Version of the log, which each segment names first. Every change of a record's bytes needs a new version.
+/// Version of the log, which each segment names first. Every change of a record's bytes needs a new
+/// version.
 pub(super) const VERSION: u32 = 1;
 
-/// Groups begin at multiples of this size. No two groups share a sector, so a later write cannot tear data
-/// that has been synced.
+/// Groups begin at multiples of this size. No two groups share a sector, so a later write cannot
+/// tear data that has been synced.
 pub(super) const SECTOR: usize = 512;
 
 /// Bytes of a group's header.
@@ -101,8 +102,8 @@ pub(super) fn records_of(records: Records) -> impl Iterator<Item = Record> {
         .chain(commit_hint.map(Record::CommitHint))
 }
 
-/// Begins a group at the end of `out`, which must be at a sector boundary. Returns the group's offset in
-/// `out`.
+/// Begins a group at the end of `out`, which must be at a sector boundary. Returns the group's
+/// offset in `out`.
 pub(super) fn begin_group(out: &mut Vec<u8>) -> usize {
     let start = out.len();
     out.resize(start + HEADER, 0);
@@ -359,7 +360,8 @@ impl<'a> Reader<'a> {
         body.0.is_empty().then_some(record)
     }
 
-    /// Reads a term or an index. Valid ones stay below `MAX_COUNTER`, so that counting up never overflows.
+    /// Reads a term or an index. Valid ones stay below `MAX_COUNTER`, so that counting up never
+    /// overflows.
     fn number(&mut self) -> Option<u64> {
         self.u64().filter(|number| *number < MAX_COUNTER)
     }

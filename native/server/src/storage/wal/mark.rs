@@ -1,13 +1,14 @@
-//! The mark: a small file beside the segments that says how far the log was synced. The segments alone cannot show
-//! that their end is gone, because every prefix of a log is a valid log.
+//! The mark: a small file beside the segments that says how far the log was synced. The segments
+//! alone cannot show that their end is gone, because every prefix of a log is a valid log.
 //!
 //! ```text
 //! synced.mark = checksum 4 | version 4 | generation 8 | offset 8      little-endian; salted as a group is
 //! ```
 //!
-//! The mark is overwritten after each sync of the log, and is itself synced only at a clean stop. Synced positions
-//! only grow, whatever the records do to the entries, so an old mark is still true. The log can also do without
-//! one: a mark that cannot be read or written costs a warning, and never a start or a write.
+//! The mark is overwritten after each sync of the log, and is itself synced only at a clean stop.
+//! Synced positions only grow, whatever the records do to the entries, so an old mark is still
+//! true. The log can also do without one: a mark that cannot be read or written costs a warning,
+//! and never a start or a write.
 
 use std::io;
 

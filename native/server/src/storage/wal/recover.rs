@@ -1,5 +1,5 @@
-//! Recovery of the log when a server starts: replays the segments, tells a torn tail from damage, overwrites
-//! the tail, and writes again what may be in memory only.
+//! Recovery of the log when a server starts: replays the segments, tells a torn tail from damage,
+//! overwrites the tail, and writes again what may be in memory only.
 
 use core::fmt;
 use std::collections::VecDeque;
@@ -266,9 +266,9 @@ impl<F: File> Segments<F> {
         torn
     }
 
-    /// Writes and syncs everything that no group names as synced. A sync that failed may have left it in memory,
-    /// where it looks written, and so may one that failed in an earlier recovery and should have cut a tail. Only
-    /// a log that was closed has nothing of this kind past its end.
+    /// Writes and syncs everything that no group names as synced. A sync that failed may have left
+    /// it in memory, where it looks written, and so may one that failed in an earlier recovery and
+    /// should have cut a tail. Only a log that was closed has nothing of this kind past its end.
     fn write_again(&mut self, replay: &Replay, torn: bool) -> io::Result<()> {
         let end = self.end;
         let known = match replay.synced {
@@ -332,8 +332,8 @@ struct Survivors {
     at: usize,
     /// End of the last group, or `from` if there is none.
     end: u64,
-    /// End of the last sector that begins with a header of this generation, or `from` if there is none. The
-    /// group of that header may be damaged.
+    /// End of the last sector that begins with a header of this generation, or `from` if there is
+    /// none. The group of that header may be damaged.
     claimed: u64,
 }
 
@@ -366,8 +366,9 @@ fn survivors<F>(segment: &Segment<F>, from: u64, salt: u64) -> Survivors {
     found
 }
 
-/// Puts zeroes in place of the torn tail after `from` and returns whether there was one. Otherwise a group of the
-/// tail could be taken for a part of the log after later writes. Data of an older generation is not a tail.
+/// Puts zeroes in place of the torn tail after `from` and returns whether there was one. Otherwise
+/// a group of the tail could be taken for a part of the log after later writes. Data of an older
+/// generation is not a tail.
 fn cut<F>(segment: &mut Segment<F>, from: u64, survivors: &Survivors) -> bool {
     let rest = usize::try_from(from)
         .ok()

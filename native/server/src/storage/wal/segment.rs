@@ -34,7 +34,8 @@ pub(super) fn length_of<F: Files>(files: &F, generation: u64) -> io::Result<u64>
     }
 }
 
-/// The work of preparing the next segment. It can run on another thread, and goes on where it failed.
+/// The work of preparing the next segment. It can run on another thread, and goes on where it
+/// failed.
 pub(super) struct Preparation<F> {
     files: F,
     generation: u64,
@@ -72,8 +73,8 @@ impl<F: Files> Preparation<F> {
         }
     }
 
-    /// Creates the segment, or reuses a freed one. Name and zeroes are durable when this function returns, so
-    /// that later writes change only data and no metadata of the file system.
+    /// Creates the segment, or reuses a freed one. Name and zeroes are durable when this function
+    /// returns, so that later writes change only data and no metadata of the file system.
     pub(super) fn run(mut self) -> Attempt<F> {
         match self.go_on() {
             Ok(file) => Ok(Prepared {

@@ -1,4 +1,5 @@
-//! `otterkeeper cluster raise-level`: ends an upgrade by turning on what older versions cannot handle.
+//! `otterkeeper cluster raise-level`: ends an upgrade by turning on what older versions cannot
+//! handle.
 
 use core::time::Duration;
 use std::process::ExitCode;

@@ -16,7 +16,8 @@ use super::outcome::Goal;
 use super::pending;
 use crate::cli::console::print::errln;
 
-/// An empty server greets the members twice a second, so those that run have been noticed after this time.
+/// An empty server greets the members twice a second, so those that run have been noticed after
+/// this time.
 const ALL_HAVE_GREETED: Duration = Duration::from_millis(1_200);
 /// How long `add` waits for a server that is still starting, if there is no other.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -32,7 +33,8 @@ pub(super) struct Add {
     /// Peer address of the new member, as ws://HOST:PORT. Defaults to the address it advertises.
     #[arg(value_name = "URL")]
     url: Option<String>,
-    /// Add a learner, which receives the log but does not vote. Not needed if the server itself asks to be a learner.
+    /// Add a learner, which receives the log but does not vote. Not needed if the server itself
+    /// asks to be a learner.
     #[arg(long)]
     learner: bool,
     #[command(flatten)]
@@ -41,9 +43,9 @@ pub(super) struct Add {
 
 #[derive(clap::Args)]
 struct Force {
-    /// Make the change even if a majority of the resulting voters is unreachable. The cluster cannot serve
-    /// clients until they are back. Also removes a live voter while a promotion is pending, and
-    /// adds a voter with too little memory for the tree.
+    /// Make the change even if a majority of the resulting voters is unreachable. The cluster
+    /// cannot serve clients until they are back. Also removes a live voter while a promotion is
+    /// pending, and adds a voter with too little memory for the tree.
     #[arg(long)]
     force: bool,
 }

@@ -62,7 +62,8 @@ impl Request {
         }
     }
 
-    /// No status names replicas, but a leader accepts acknowledgements only from the configured one.
+    /// No status names replicas, but a leader accepts acknowledgements only from the configured
+    /// one.
     fn is_replaced(&self, address: Option<&String>, now: &Status) -> bool {
         let Some((old, new)) = self.member(&self.before).zip(self.member(now)) else {
             return false;

@@ -23,8 +23,8 @@ use crate::cli::remote::protection::Access;
 const LIMIT: Duration = Duration::from_secs(2);
 const TIMED_OUT: &str = "timed out waiting for a reply";
 
-/// Asks the given servers for their status, and then all members that they name. A member with several
-/// addresses appears once.
+/// Asks the given servers for their status, and then all members that they name. A member with
+/// several addresses appears once.
 pub(crate) async fn survey(servers: &Servers) -> Answers {
     let Servers { server, access } = servers;
     let mut answers = Answers::new();
@@ -118,7 +118,8 @@ pub(crate) fn error_text(body: &str) -> String {
     text.chars().take(300).collect()
 }
 
-/// Address of the member that is leader. Among several clusters there is none, so that no command changes the wrong one.
+/// Address of the member that is leader. Among several clusters there is none, so that no command
+/// changes the wrong one.
 pub(super) fn leader_of(answers: &Answers) -> Option<&String> {
     if several_clusters(answers).is_some() {
         return None;

@@ -1,5 +1,5 @@
-//! `otterkeeper cluster transfer`: transfers the leadership to another member, or cancels such a transfer.
-//! The request goes to the leader.
+//! `otterkeeper cluster transfer`: transfers the leadership to another member, or cancels such a
+//! transfer. The request goes to the leader.
 
 use core::time::Duration;
 use std::process::ExitCode;

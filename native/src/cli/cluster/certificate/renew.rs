@@ -1,5 +1,5 @@
-//! `otterkeeper certificate renew`. The key stays the same, so one rename replaces everything, and a running server never
-//! sees a certificate with the wrong key.
+//! `otterkeeper certificate renew`. The key stays the same, so one rename replaces everything, and
+//! a running server never sees a certificate with the wrong key.
 
 use std::io::Write;
 use std::path::Path;

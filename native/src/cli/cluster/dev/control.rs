@@ -1,4 +1,5 @@
-//! `otterkeeper dev kill 2` and the other commands that ask a running supervisor for a fault or a repair.
+//! `otterkeeper dev kill 2` and the other commands that ask a running supervisor for a fault or a
+//! repair.
 
 use core::time::Duration;
 use std::process::ExitCode;

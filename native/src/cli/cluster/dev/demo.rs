@@ -1,4 +1,5 @@
-//! The demo: two clients that write on request, and a reader that checks their writes after each fault.
+//! The demo: two clients that write on request, and a reader that checks their writes after each
+//! fault.
 
 use core::net::SocketAddr;
 use core::time::Duration;
@@ -96,7 +97,8 @@ impl Demo {
         Ok(())
     }
 
-    /// Stops the clients and deletes their znodes. Without a majority the demo stays, so that this can be repeated.
+    /// Stops the clients and deletes their znodes. Without a majority the demo stays, so that this
+    /// can be repeated.
     pub(super) async fn remove(&self) -> Result<(), Refusal> {
         let mut tasks = self.tasks.lock().await;
         tasks.shutdown().await;
@@ -189,8 +191,8 @@ async fn run_client(shared: Shared, root: String, name: ClientName) {
     }
 }
 
-/// Writes through the node at `address`, and returns the session for the next write. After a failure the session is
-/// dropped, so that it does not go on repeating the write.
+/// Writes through the node at `address`, and returns the session for the next write. After a
+/// failure the session is dropped, so that it does not go on repeating the write.
 async fn write_once(
     session: Option<Client>,
     address: SocketAddr,

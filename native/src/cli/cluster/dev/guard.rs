@@ -8,7 +8,8 @@ use otterkeeper_server::os::address::host_of;
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// Refuses names other than those of loopback. Another site's name resolves to this port only by DNS rebinding.
+/// Refuses names other than those of loopback. Another site's name resolves to this port only by
+/// DNS rebinding.
 pub(super) fn check_host(headers: &HeaderMap) -> Result<(), Refusal> {
     let name = host_of(host(headers));
     let is_loopback = name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
@@ -21,8 +22,8 @@ pub(super) fn check_host(headers: &HeaderMap) -> Result<(), Refusal> {
     }
 }
 
-/// Refuses requests that a browser makes for another origin, even another port of this machine. Other programs send
-/// neither header.
+/// Refuses requests that a browser makes for another origin, even another port of this machine.
+/// Other programs send neither header.
 pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Refusal> {
     let own = format!("http://{}", host(headers));
     let mut origins = headers.get_all(header::ORIGIN).iter();

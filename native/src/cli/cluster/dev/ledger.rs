@@ -1,4 +1,5 @@
-//! The demo's bookkeeping: what its clients wrote, what was confirmed, and what the last fault cost.
+//! The demo's bookkeeping: what its clients wrote, what was confirmed, and what the last fault
+//! cost.
 
 use core::time::Duration;
 use std::collections::{BTreeSet, VecDeque};

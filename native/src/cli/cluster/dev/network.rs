@@ -1,8 +1,9 @@
 //! The network between the nodes, which a split cuts.
 //!
-//! Each node opens all its connections to other members through a proxy of its own in the supervisor. The proxy thus
-//! knows both ends, whichever address the node dials, so correcting addresses cannot get around it. Across a split it
-//! passes on nothing, not even the end of a connection: to the nodes, all packets are lost.
+//! Each node opens all its connections to other members through a proxy of its own in the
+//! supervisor. The proxy thus knows both ends, whichever address the node dials, so correcting
+//! addresses cannot get around it. Across a split it passes on nothing, not even the end of a
+//! connection: to the nodes, all packets are lost.
 
 use core::net::{Ipv4Addr, SocketAddr};
 use core::pin::pin;

@@ -1,4 +1,5 @@
-//! Asks each node directly for its role and its demo value, in the background, so that no request waits for a node.
+//! Asks each node directly for its role and its demo value, in the background, so that no request
+//! waits for a node.
 
 use core::net::SocketAddr;
 use core::time::Duration;

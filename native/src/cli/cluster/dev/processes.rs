@@ -94,7 +94,8 @@ impl Processes {
             let peer = format!("{}=ws://{}", peer.status.id, peer.address());
             command.args(["--peer", &peer]);
         }
-        // A process group of its own, so that only the supervisor receives Ctrl-C from the terminal.
+        // A process group of its own, so that only the supervisor receives Ctrl-C from the
+        // terminal.
         command.process_group(0).kill_on_drop(true);
         command.stderr(Stdio::piped());
         // The node ends even if the supervisor is killed. No other signal would end a paused one.

@@ -1,5 +1,5 @@
-//! Passes HTTP requests and WebSockets on to a running node. All headers go along unchanged, so the node's own checks
-//! of `Host` and `Origin` still apply.
+//! Passes HTTP requests and WebSockets on to a running node. All headers go along unchanged, so the
+//! node's own checks of `Host` and `Origin` still apply.
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -40,7 +40,8 @@ pub(super) async fn relay(shared: &Shared, mut request: Request) -> Result<Respo
     Ok(response.map(Body::new))
 }
 
-/// Connects to the best node that accepts connections. One that has just been restarted may not yet.
+/// Connects to the best node that accepts connections. One that has just been restarted may not
+/// yet.
 async fn connect(shared: &Shared) -> Result<(usize, TcpStream), Refusal> {
     let nodes: Vec<_> = {
         let cluster = shared.borrow();

@@ -1,4 +1,5 @@
-//! The supervisor's port: the page, the controls below `/api/v1/dev`, and a relay to the nodes for everything else.
+//! The supervisor's port: the page, the controls below `/api/v1/dev`, and a relay to the nodes for
+//! everything else.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -72,7 +73,8 @@ pub(super) fn router(supervisor: Arc<Supervisor>, allowed_origins: &[String]) ->
     framing::restrict(router, allowed_origins)
 }
 
-/// Serves the page, to which any site may link. Everything else is only for the page itself and for programs.
+/// Serves the page, to which any site may link. Everything else is only for the page itself and for
+/// programs.
 async fn admit(own: Own, request: Request, next: Next) -> Result<Response, Refusal> {
     check_host(request.headers())?;
     if let Some(file) = page(&request) {

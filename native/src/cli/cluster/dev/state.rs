@@ -1,4 +1,5 @@
-//! What the supervisor knows about its cluster. Its tasks share this state, and wait for changes of it.
+//! What the supervisor knows about its cluster. Its tasks share this state, and wait for changes of
+//! it.
 
 use core::cmp::Reverse;
 use core::net::SocketAddr;
@@ -180,7 +181,8 @@ impl Cluster {
         nodes
     }
 
-    /// Keeps demo client A in the main group and, during a split, B outside it. A client moves only if it has to.
+    /// Keeps demo client A in the main group and, during a split, B outside it. A client moves only
+    /// if it has to.
     pub(super) fn place_clients(&mut self) {
         let Some(demo) = &self.demo else { return };
         let main = self.main_group();

@@ -1,5 +1,5 @@
-//! The demo's znodes. Its root holds the latest value, and each write also leaves a child, so that every single one
-//! can be read back.
+//! The demo's znodes. Its root holds the latest value, and each write also leaves a child, so that
+//! every single one can be read back.
 
 use core::net::SocketAddr;
 use core::time::Duration;
@@ -57,8 +57,8 @@ pub(super) async fn read_back(client: &Client, root: &str) -> Result<BTreeSet<u6
     Ok(names.iter().filter_map(number).collect())
 }
 
-/// Deletes the writes up to number `last`, and then the root. Returns false if the root has to stay because somebody
-/// else has created znodes in it.
+/// Deletes the writes up to number `last`, and then the root. Returns false if the root has to stay
+/// because somebody else has created znodes in it.
 pub(super) async fn remove(client: &Client, root: &str, last: u64) -> Result<bool, ClientError> {
     loop {
         let found = read_back(client, root).await?;

@@ -76,8 +76,8 @@ impl Survivor {
     }
 }
 
-/// The last configuration, committed or not, as a server uses it. A cluster's founding members are listed in its first
-/// command.
+/// The last configuration, committed or not, as a server uses it. A cluster's founding members are
+/// listed in its first command.
 fn configuration_of(boot: &Boot) -> Option<Configuration> {
     let payloads = || boot.log.iter().map(|entry| &entry.payload);
     let changed = payloads().rev().find_map(|payload| match payload {

@@ -1,13 +1,14 @@
-//! Variables of the environment that look like settings and are none. A misspelt one has no effect, and a server
-//! without its `--peer` forms a cluster of its own, so the server names them when it starts.
+//! Variables of the environment that look like settings and are none. A misspelt one has no effect,
+//! and a server without its `--peer` forms a cluster of its own, so the server names them when it
+//! starts.
 
 use clap::Command;
 
 /// What all variables of this program begin with.
 const PREFIX: &str = "OTTERKEEPER_";
 
-/// The variables among `given` that neither the server nor another command reads, each with the nearest name that
-/// one does read.
+/// The variables among `given` that neither the server nor another command reads, each with the
+/// nearest name that one does read.
 pub(crate) fn unknown_variables(
     command: &Command,
     given: impl Iterator<Item = String>,
@@ -36,7 +37,8 @@ fn list(command: &Command, known: &mut Vec<String>) {
         .for_each(|command| list(command, known));
 }
 
-/// Whether Kubernetes makes a variable of this name in each container, for a service that is called `otterkeeper`.
+/// Whether Kubernetes makes a variable of this name in each container, for a service that is called
+/// `otterkeeper`.
 fn is_of_kubernetes(name: &str) -> bool {
     let is_port = |rest: &str| rest.is_empty() || rest.starts_with('_');
     name.ends_with("_SERVICE_HOST")

@@ -19,9 +19,11 @@ use super::layout::Layout;
 use super::pid_file::{Owner, PidFile};
 use crate::cli::console::print::outln;
 
-/// A server that has not opened its ports by then, but runs, is loading its data and counts as started.
+/// A server that has not opened its ports by then, but runs, is loading its data and counts as
+/// started.
 const START_LIMIT: Duration = Duration::from_secs(20);
-/// How long a server must keep running after it has opened its ports. ZooKeeper's script waits as long.
+/// How long a server must keep running after it has opened its ports. ZooKeeper's script waits as
+/// long.
 const GRACE: Duration = Duration::from_secs(1);
 const STOP_LIMIT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);

@@ -84,7 +84,8 @@ impl Layout {
         }
     }
 
-    /// The command that runs the server. The scripts can give it settings as `OTTERKEEPER_*` variables.
+    /// The command that runs the server. The scripts can give it settings as `OTTERKEEPER_*`
+    /// variables.
     pub(super) fn server(&self) -> anyhow::Result<Command> {
         let mut command = Command::new(env::current_exe()?);
         let (flag, file) = self.source();
@@ -116,7 +117,8 @@ impl Layout {
         Ok(folder.join("otterkeeper-server.out"))
     }
 
-    /// Operators set this variable so that a volume that failed to mount does not start an empty server.
+    /// Operators set this variable so that a volume that failed to mount does not start an empty
+    /// server.
     pub(super) fn check_data_dir(&self) -> anyhow::Result<()> {
         if (self.variables.get("ZOO_DATADIR_AUTOCREATE_DISABLE")?).is_none() {
             return Ok(());

@@ -1,4 +1,5 @@
-//! The pid file. A running server holds an exclusive lock on it, which proves that the pid is still that server's.
+//! The pid file. A running server holds an exclusive lock on it, which proves that the pid is still
+//! that server's.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -56,7 +57,8 @@ impl PidFile {
         })
     }
 
-    /// Takes a file that nobody owns. The lock lasts as long as any process has the returned file open.
+    /// Takes a file that nobody owns. The lock lasts as long as any process has the returned file
+    /// open.
     pub(super) fn claim(&self) -> io::Result<File> {
         // The old pid must be gone before the lock vouches for the content.
         self.0.set_len(0)?;

@@ -105,7 +105,8 @@ async fn claim(
     };
     tokio::select! {
         biased;
-        // A command that starts after Ctrl-C would never learn of it. A claim ends with the session.
+        // A command that starts after Ctrl-C would never learn of it. A claim ends with the
+        // session.
         _ = signals.next() => return Err(signals.failure()),
         entry = &mut taking => return Ok(entry?),
         failure = give_up => return failure,

@@ -34,7 +34,8 @@ pub(super) struct Tally {
     pub(super) ephemeral: u64,
     /// Znodes below `/zookeeper`, which were skipped because the tree goes elsewhere.
     pub(super) of_system: u64,
-    /// Counters that could not be restored, because they are too far ahead or the ACL does not permit it.
+    /// Counters that could not be restored, because they are too far ahead or the ACL does not
+    /// permit it.
     pub(super) counters_lost: u64,
     /// Znodes whose versions could not be restored, for the same reasons.
     pub(super) versions_lost: u64,
@@ -63,8 +64,8 @@ impl Znode {
         128 + 2 * self.path.len() + data.map_or(0, String::len) + acl.sum::<usize>()
     }
 
-    /// How often the transaction that creates the znode writes its data again, which restores the version. Only an
-    /// ACL that lets every client write permits that.
+    /// How often the transaction that creates the znode writes its data again, which restores the
+    /// version. Only an ACL that lets every client write permits that.
     fn rewrites(&self) -> usize {
         let ZnodeLine { version, acl, .. } = &*self.line;
         match usize::try_from(*version) {

@@ -1,5 +1,5 @@
-//! Restores sequence counters and versions, by changes that leave nothing else behind. Values that are too
-//! far ahead, or that the ACL protects, are counted and left as they are.
+//! Restores sequence counters and versions, by changes that leave nothing else behind. Values that
+//! are too far ahead, or that the ACL protects, are counted and left as they are.
 
 use futures_util::future::{try_join, try_join_all};
 use otterkeeper_node::request::{CreateMode, Error, Op, Request, Stat};

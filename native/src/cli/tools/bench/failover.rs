@@ -1,5 +1,6 @@
-//! Measures the longest time without a successful write when a server fails. One client writes without pause.
-//! If it loses the connection or gets no reply in time, it resumes its session on the next server.
+//! Measures the longest time without a successful write when a server fails. One client writes
+//! without pause. If it loses the connection or gets no reply in time, it resumes its session on
+//! the next server.
 
 use core::ops::Range;
 use core::time::Duration;
@@ -19,7 +20,8 @@ use super::wire::{Session, Template};
 const SILENCE: Duration = Duration::from_millis(500);
 /// Pause between attempts to connect.
 const PAUSE: Duration = Duration::from_millis(5);
-/// A gap that begins this soon after the kill counts as its result: replies may still be on their way when a server dies.
+/// A gap that begins this soon after the kill counts as its result: replies may still be on their
+/// way when a server dies.
 const AFTERMATH: Duration = Duration::from_millis(50);
 
 pub(super) struct Plan<'a> {

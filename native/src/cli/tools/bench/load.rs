@@ -1,5 +1,6 @@
-//! The load generator: many connections on one thread, with readiness events from mio. Reading the clock once
-//! for each batch of replies keeps its own CPU time far below that of the fastest server.
+//! The load generator: many connections on one thread, with readiness events from mio. Reading the
+//! clock once for each batch of replies keeps its own CPU time far below that of the fastest
+//! server.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
@@ -398,7 +399,8 @@ impl Conn {
             };
             self.filled += count;
             self.take_frames(shared)?;
-            // A read that does not fill the buffer has emptied the socket. New data causes a new event.
+            // A read that does not fill the buffer has emptied the socket. New data causes a new
+            // event.
             if count < room && self.stream.is_plain() {
                 return Ok(());
             }
@@ -441,8 +443,8 @@ impl Conn {
         Ok(())
     }
 
-    /// Sends the requests that are due in an open loop. Those that the socket does not take yet are made later, and count
-    /// from when they were due.
+    /// Sends the requests that are due in an open loop. Those that the socket does not take yet are
+    /// made later, and count from when they were due.
     fn offer(&mut self, interval: Duration, shared: &mut Shared<'_>) {
         if !self.is_open() || !self.output.is_empty() {
             return;

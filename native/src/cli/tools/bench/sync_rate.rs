@@ -1,5 +1,5 @@
-//! Measures how often in a second the disk makes 512 bytes durable. No server on this disk can make more
-//! durable writes, unless it combines them.
+//! Measures how often in a second the disk makes 512 bytes durable. No server on this disk can make
+//! more durable writes, unless it combines them.
 
 use core::time::Duration;
 use std::io;
@@ -15,8 +15,8 @@ const BLOCK_BYTES: usize = 512;
 /// Length of the file, which is filled beforehand like the segments of the log.
 const FILE_BYTES: usize = 16 << 20;
 
-/// Writes 512 bytes and syncs them repeatedly, in a temporary file in `directory`. Returns the rate, and the
-/// latencies in ns.
+/// Writes 512 bytes and syncs them repeatedly, in a temporary file in `directory`. Returns the
+/// rate, and the latencies in ns.
 pub(super) fn run(directory: &Path, span: Duration) -> io::Result<(f64, Histogram<u64>)> {
     let file = tempfile::tempfile_in(directory)?;
     file.write_all_at(&vec![0; FILE_BYTES], 0)?;

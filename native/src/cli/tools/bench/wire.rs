@@ -1,5 +1,6 @@
-//! The part of ZooKeeper's protocol that the load generator needs, from the client's side, and from that of the floor
-//! servers. Requests are templates in which only number, path and value change, so that creating one costs a copy.
+//! The part of ZooKeeper's protocol that the load generator needs, from the client's side, and from
+//! that of the floor servers. Requests are templates in which only number, path and value change,
+//! so that creating one costs a copy.
 
 use core::ops::Range;
 use std::io;

@@ -1,6 +1,6 @@
-//! `otterkeeper sim --profile regions`: a cluster whose three members are in three regions, in virtual time. It shows what
-//! distance costs each region, wherever the leader is, and whether the timeouts suit it. The time that machines work is
-//! not part of it.
+//! `otterkeeper sim --profile regions`: a cluster whose three members are in three regions, in
+//! virtual time. It shows what distance costs each region, wherever the leader is, and whether the
+//! timeouts suit it. The time that machines work is not part of it.
 
 use comfy_table::{Table, presets};
 use otterkeeper_sim::base::id::NodeId;
@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use crate::cli::console::print::outln;
 
-/// The time in ms that a message takes there and back, between the first and the second region, and so on.
+/// The time in ms that a message takes there and back, between the first and the second region, and
+/// so on.
 const ROUND_TRIPS: [(u64, u64, u64); 3] = [(1, 2, 30), (1, 3, 80), (2, 3, 150)];
 const REGIONS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 /// Requests of each kind that each client sends while one member leads.
@@ -20,8 +21,8 @@ const REQUESTS: usize = 100;
 const KILLS: usize = 200;
 /// How long the cluster is watched while no member fails.
 const CALM: Span = Span::from_ms(3_600_000);
-/// Time between two packets that a line loses. TCP repeats each after this time and a round trip, and holds back all that
-/// comes after it.
+/// Time between two packets that a line loses. TCP repeats each after this time and a round trip,
+/// and holds back all that comes after it.
 const LOSS_EVERY: Span = Span::from_ms(10_000);
 const REPEATED_AFTER_MS: u64 = 200;
 /// The limit on the time for a request or an election. Beyond it, something hangs.
@@ -148,7 +149,8 @@ fn elections(timeouts: &Timeouts, seed: u64) -> u64 {
     cluster.term() - before
 }
 
-/// For each killed leader, how long a client of another region had to wait for its next write, in ascending order.
+/// For each killed leader, how long a client of another region had to wait for its next write, in
+/// ascending order.
 fn gaps(timeouts: &Timeouts, kills: usize, seed: u64) -> Vec<f64> {
     let mut cluster = Cluster::start(timeouts, seed);
     let mut gaps = Vec::new();
@@ -203,7 +205,8 @@ impl Cluster {
         cluster
     }
 
-    /// Puts a new client at this member in the place of the one before, which may have moved to another member.
+    /// Puts a new client at this member in the place of the one before, which may have moved to
+    /// another member.
     fn open_client(&mut self, node: NodeId) -> ClientId {
         self.sim.intervene(&SimAction::CloseClient(self.client));
         self.pass(Span::from_ms(5_000));
@@ -282,7 +285,8 @@ mod tests {
     fn distant_members_do_not_split_the_votes() {
         let gaps = gaps(&CASES[0], 40, 1);
         let longest = gaps.last().copied().unwrap_or(f64::NAN);
-        // Where the votes split once, the gap is at least an election timeout longer than the round trips.
+        // Where the votes split once, the gap is at least an election timeout longer than the round
+        // trips.
         assert!(longest < 450.0, "{longest} ms without a leader");
     }
 }

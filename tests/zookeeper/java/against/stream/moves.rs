@@ -1,5 +1,5 @@
-//! Sessions with two live connections: one connection of a stream takes over the session of another that is
-//! open.
+//! Sessions with two live connections: one connection of a stream takes over the session of another
+//! that is open.
 
 use otterkeeper_rig::wire::Jute;
 
@@ -8,8 +8,8 @@ use crate::zookeeper::java::against::action::{Action, Hello};
 use crate::zookeeper::java::against::side::{SLOTS, Side};
 
 impl Stream {
-    /// This connection closes its session and takes over another one's. From then on both servers accept only
-    /// this connection for the session; the old connection's requests are tried too.
+    /// This connection closes its session and takes over another one's. From then on both servers
+    /// accept only this connection for the session; the old connection's requests are tried too.
     pub(super) fn take_over(&mut self, slot: usize, side: &Side) -> Action {
         let others = (0..SLOTS).filter(|&other| other != slot && side.is_open(other));
         let others: Vec<usize> = others.collect();
@@ -34,8 +34,8 @@ impl Stream {
         self.ask(slot, op::CLOSE, Jute::default())
     }
 
-    /// The actions of the connections that had this slot's session before: a write, by which a former owner
-    /// learns of its loss, and then the end of the connection.
+    /// The actions of the connections that had this slot's session before: a write, by which a
+    /// former owner learns of its loss, and then the end of the connection.
     pub(super) fn old_connections(&mut self, slot: usize, of: usize, side: &Side) -> Vec<Action> {
         let shares = |other: &usize| *other != slot && side.share(of, *other);
         let old = (0..SLOTS).filter(|other| side.is_open(*other));

@@ -34,7 +34,8 @@ pub struct Chosen {
     pub mode: Option<CreateMode>,
     /// Known if it is younger than the server's start.
     pub last: Option<ChangeRecord>,
-    /// The list, and the Stat that came with it. An administrator of the znode gets both without the right to read.
+    /// The list, and the Stat that came with it. An administrator of the znode gets both without
+    /// the right to read.
     pub acl: Option<(Vec<Acl>, Stat)>,
     /// The quotas that concern it, once they have been read.
     pub quotas: Option<Result<Lookup, Error>>,

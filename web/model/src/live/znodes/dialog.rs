@@ -15,7 +15,8 @@ pub enum Dialog {
         mode: CreateMode,
     },
     Delete(Deletion),
-    /// Entries as `scheme:id` with their permissions, and the version of the list that they came from.
+    /// Entries as `scheme:id` with their permissions, and the version of the list that they came
+    /// from.
     Acl {
         entries: Vec<(String, u32)>,
         version: i32,
@@ -31,7 +32,8 @@ impl Dialog {
         Self::Create { path, mode }
     }
 
-    /// `None` if the list is unknown or its password hashes are masked: saving it would lock those users out.
+    /// `None` if the list is unknown or its password hashes are masked: saving it would lock those
+    /// users out.
     pub fn acl(chosen: &Chosen) -> Option<Self> {
         let (list, stat) = chosen.acl.as_ref()?;
         let is_masked = |one: &Acl| one.scheme == "digest" && one.id.ends_with(":x");
@@ -60,7 +62,8 @@ impl Dialog {
         }
     }
 
-    /// The requests that carry it out, of which only the last one must succeed; `None` while the input is incomplete.
+    /// The requests that carry it out, of which only the last one must succeed; `None` while the
+    /// input is incomplete.
     pub(super) fn requests(&self, chosen: &Chosen) -> Option<Vec<Request>> {
         let op = match self {
             Self::Delete(deletion) => return Some(vec![deletion.request()?]),

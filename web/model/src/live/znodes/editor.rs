@@ -1,4 +1,5 @@
-//! The value of a znode in the editor: what is stored, and the visitor's draft with the version that it started from.
+//! The value of a znode in the editor: what is stored, and the visitor's draft with the version
+//! that it started from.
 
 use std::rc::Rc;
 

@@ -1,5 +1,5 @@
-//! The search for any part of a path. The servers have no index for it, so the page walks the tree, breadth first and within
-//! limits, and says when it has not seen everything.
+//! The search for any part of a path. The servers have no index for it, so the page walks the tree,
+//! breadth first and within limits, and says when it has not seen everything.
 
 use core::ops::Range;
 use std::collections::VecDeque;
@@ -64,7 +64,8 @@ impl Search {
         self.found.len()
     }
 
-    /// The part of a znode's name that the query covers. A match within the parent's path is the parent's alone.
+    /// The part of a znode's name that the query covers. A match within the parent's path is the
+    /// parent's alone.
     pub fn hit(&self, path: &str) -> Option<Range<usize>> {
         let query = self.query.to_ascii_lowercase();
         let start = path.to_ascii_lowercase().rfind(&query)?;

@@ -1,5 +1,5 @@
-//! The opened part of the tree. Only this is requested, a page of children at a time, so that a tree of any size can be
-//! browsed.
+//! The opened part of the tree. Only this is requested, a page of children at a time, so that a
+//! tree of any size can be browsed.
 
 use litemap::LiteMap;
 use otterkeeper_sim::request::{Error, List, Listed, Request, Response, Stat};
@@ -113,8 +113,8 @@ impl Tree {
         Some(list(path, "", (known + 1).clamp(PAGE, READ_AGAIN)))
     }
 
-    /// Reads the next part of what is opened again. A watch on a znode reports which children it has, but not their own
-    /// children.
+    /// Reads the next part of what is opened again. A watch on a znode reports which children it
+    /// has, but not their own children.
     pub(super) fn look_again(&mut self) -> Option<Ask> {
         let (path, after) = &self.last_read;
         let known = self.lists.get(path);
@@ -134,7 +134,8 @@ impl Tree {
         Some(ask)
     }
 
-    /// The rows from the top down. `chosen` has one even if it lies beyond the pages that were read.
+    /// The rows from the top down. `chosen` has one even if it lies beyond the pages that were
+    /// read.
     pub(super) fn rows(&self, chosen: &str) -> Vec<Row> {
         let mut rows = Vec::new();
         self.add("/".to_owned(), None, &lineage(chosen), &mut rows);

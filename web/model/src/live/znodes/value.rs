@@ -1,5 +1,5 @@
-//! A znode's bytes as text for an editor, and back, without loss. A browser's text field turns every carriage return into a
-//! line feed, so none may reach it.
+//! A znode's bytes as text for an editor, and back, without loss. A browser's text field turns
+//! every carriage return into a line feed, so none may reach it.
 
 use core::str;
 

@@ -1,5 +1,5 @@
-//! Who watches a znode. The servers list the watches on a path and below it, so the page asks for the root first, and goes
-//! down towards the znode only while the list is too long for one answer.
+//! Who watches a znode. The servers list the watches on a path and below it, so the page asks for
+//! the root first, and goes down towards the znode only while the list is too long for one answer.
 
 use otterkeeper_api::clients::Watch;
 use otterkeeper_sim::service::path;

@@ -1,4 +1,5 @@
-//! The command line: what is typed becomes calls of a client, and what clients report becomes lines.
+//! The command line: what is typed becomes calls of a client, and what clients report becomes
+//! lines.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::ClusterView;
@@ -28,7 +29,8 @@ pub struct Console {
     pub client: Option<ClientId>,
     /// Whether the next client repeats a call whose reply was lost.
     pub repeat: bool,
-    /// Lines of the console that come from the page and not from a client, with the event that they follow.
+    /// Lines of the console that come from the page and not from a client, with the event that they
+    /// follow.
     page_lines: Vec<(u64, Line)>,
     /// The events of the reads that were typed with `-s`.
     with_stat: Vec<u64>,
@@ -156,8 +158,8 @@ impl Model {
         self.act(interventions);
     }
 
-    /// Requests that delete a znode and all that its node sees below it, children before their parents. If
-    /// another client creates a child meanwhile, a request fails as a whole.
+    /// Requests that delete a znode and all that its node sees below it, children before their
+    /// parents. If another client creates a child meanwhile, a request fails as a whole.
     fn deletes(&self, path: &str) -> Vec<Request> {
         let tree = self.sim().tree(self.console.at);
         let prefix = format!("{path}/");
@@ -175,7 +177,8 @@ impl Model {
         paths.chunks(DELETED_AT_ONCE).map(request).collect()
     }
 
-    /// What a script would mean by this line: for the selected client first, and else for the cluster.
+    /// What a script would mean by this line: for the selected client first, and else for the
+    /// cluster.
     fn scripted(&mut self, typed: &str, command: String) -> Result<Vec<SimAction>, Mistake> {
         let before = self.console.client;
         let (client, mut interventions) = self.addressed();
@@ -225,7 +228,8 @@ impl Model {
         }
     }
 
-    /// Selects a client of the page that is connected to a node. If there is none, comes with what opens one.
+    /// Selects a client of the page that is connected to a node. If there is none, comes with what
+    /// opens one.
     pub(super) fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<SimAction>) {
         if let Some(client) = self.client_at(node) {
             self.console.client = Some(client);

@@ -180,7 +180,8 @@ impl Model {
         session.filter(|session| session.0 != 0)
     }
 
-    /// What is left of a client's session by the leader's clock, with its timeout, and whether the session has ended.
+    /// What is left of a client's session by the leader's clock, with its timeout, and whether the
+    /// session has ended.
     pub fn session_left(&self, id: ClientId) -> (Option<(Span, Span)>, bool) {
         let cluster = self.cluster();
         let Some((session, leader)) = self.session_of(id).zip(self.leader()) else {

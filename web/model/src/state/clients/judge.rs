@@ -1,11 +1,12 @@
-//! Whether one order explains all answers that clients got up to this moment, as the core judges it.
+//! Whether one order explains all answers that clients got up to this moment, as the core judges
+//! it.
 
 use otterkeeper_sim::sim::judge::Judgement;
 
 use crate::state::Model;
 
-/// The wall time between two judgements while the run plays, in ms. Judging each frame would make frames
-/// long.
+/// The wall time between two judgements while the run plays, in ms. Judging each frame would make
+/// frames long.
 const PAUSE_MS: f64 = 240.0;
 
 pub struct Judged {
@@ -36,7 +37,8 @@ impl Model {
         self.judged.of == Some((self.run.branch, self.run.sim.events()))
     }
 
-    /// Judges the present moment: at once while the run stands still, and now and then while it plays.
+    /// Judges the present moment: at once while the run stands still, and now and then while it
+    /// plays.
     pub fn judge_when_due(&mut self, ms: f64) {
         self.judged.age += ms;
         if !self.is_judged() && (!self.playback.playing || PAUSE_MS <= self.judged.age) {

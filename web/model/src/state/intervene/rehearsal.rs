@@ -1,5 +1,6 @@
-//! Times a split so that it shows two leaders. The old one steps down after the longest election timeout, so whether the
-//! majority has a leader and a confirmed write by then is a matter of chance. The split is tried on copies of the cluster.
+//! Times a split so that it shows two leaders. The old one steps down after the longest election
+//! timeout, so whether the majority has a leader and a confirmed write by then is a matter of
+//! chance. The split is tried on copies of the cluster.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
@@ -16,8 +17,8 @@ const EVENTS: u64 = 1_000;
 
 /// How long to wait before `split`, and what to add to it, for `writer` to get its reply, and its
 /// side the value, while the old leader still leads.
-/// If all timeouts of the `majority` are too long, one of its nodes is made to time out, which has it draw a new one. If
-/// nothing helps, the split stays as it is.
+/// If all timeouts of the `majority` are too long, one of its nodes is made to time out, which has
+/// it draw a new one. If nothing helps, the split stays as it is.
 pub(crate) fn rehearse(
     sim: &Sim,
     split: &[SimAction],

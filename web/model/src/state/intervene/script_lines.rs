@@ -1,4 +1,5 @@
-//! Rarer interventions that the page offers as buttons. Each is a script line with the key of its name.
+//! Rarer interventions that the page offers as buttons. Each is a script line with the key of its
+//! name.
 
 use otterkeeper_sim::base::id::NodeId;
 

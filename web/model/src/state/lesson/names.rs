@@ -1,4 +1,5 @@
-//! Who a lesson's texts can name. Which node leads, or which client holds a lock, differs from run to run.
+//! Who a lesson's texts can name. Which node leads, or which client holds a lock, differs from run
+//! to run.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
@@ -23,8 +24,8 @@ const CLIENT_NAMES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"]
 pub(super) const NOBODY: &str = "\u{2026}";
 
 impl Model {
-    /// The arguments of a step's texts at this moment. Roles mean what they mean in a script, so a button names the very
-    /// node or client that it acts on.
+    /// The arguments of a step's texts at this moment. Roles mean what they mean in a script, so a
+    /// button names the very node or client that it acts on.
     pub(super) fn names(&self, step: &Step) -> Vec<(&'static str, String)> {
         let path = step.actions.iter().find_map(|order| match order {
             Order::Do(line) => line.split(' ').find(|word| word.starts_with('/')),

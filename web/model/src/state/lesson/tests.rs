@@ -298,8 +298,8 @@ fn another_action_leaves_the_lesson_at_once_and_there_is_a_way_back() {
     finish(&mut model, 16.0);
 }
 
-/// Whether a text has three Latin words in a row, which Korean sentences with commands and names do not
-/// have.
+/// Whether a text has three Latin words in a row, which Korean sentences with commands and names do
+/// not have.
 fn is_english(text: &str) -> bool {
     let is_word = |word: &&str| word.len() > 1 && word.bytes().all(|b| b.is_ascii_alphabetic());
     let words: Vec<&str> = text.split(' ').collect();

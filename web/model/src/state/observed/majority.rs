@@ -28,7 +28,8 @@ pub(crate) fn islands(cluster: &dyn ClusterView) -> Vec<Vec<NodeId>> {
 
 /// Whether a node runs and may vote.
 pub fn votes(cluster: &dyn ClusterView, id: NodeId) -> bool {
-    // A follower without an election timer has lost its disk, and may not vote until it is added again.
+    // A follower without an election timer has lost its disk, and may not vote until it is added
+    // again.
     let may_vote = |member: MemberView| {
         !member.halted && (member.role == Role::Leader || member.election_timer.1 != Time::NEVER)
     };

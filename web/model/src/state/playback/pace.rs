@@ -1,4 +1,5 @@
-//! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
+//! The speed that follows the events: slow while there is something to see, quick while time only
+//! has to pass.
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Time;
@@ -9,8 +10,9 @@ use crate::message::shape;
 use crate::state::claims::label;
 use crate::state::{Model, is_heartbeat, new_role, together};
 
-/// Speeds as powers of two of real time: while votes are under way, while entries or calls of clients are, while election
-/// timers run out, while nothing happens, and while a session has to end.
+/// Speeds as powers of two of real time: while votes are under way, while entries or calls of
+/// clients are, while election timers run out, while nothing happens, and while a session has to
+/// end.
 const VOTES: i32 = -7;
 const CALLS: i32 = -5;
 const TIMERS: i32 = -4;
@@ -40,7 +42,8 @@ impl Model {
         rate >= FAST || f64::from(self.sliders.2) * rate >= BUSY
     }
 
-    /// Sets the speed for the next event, if it is to follow the events. `us` of wall time have passed since the last call.
+    /// Sets the speed for the next event, if it is to follow the events. `us` of wall time have
+    /// passed since the last call.
     pub(crate) fn follow_events(&mut self, us: f64) {
         if self.playback.is_fixed {
             return;
@@ -154,7 +157,8 @@ impl Model {
         member.role != Role::Leader && beat.times(BEATS) < silent
     }
 
-    /// How many candidates there were since the last leader, beyond those that are worth a slow look.
+    /// How many candidates there were since the last leader, beyond those that are worth a slow
+    /// look.
     fn lost_rounds(&self) -> i32 {
         let events = self.run.journal().iter().rev();
         let roles = events.filter_map(|event| new_role(&event.what).map(|(_, role, _)| role));

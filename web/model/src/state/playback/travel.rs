@@ -121,8 +121,8 @@ impl Model {
         }
     }
 
-    /// Goes to a time. What lies ahead of the branch's end is executed up to a limit; false if that came
-    /// first.
+    /// Goes to a time. What lies ahead of the branch's end is executed up to a limit; false if that
+    /// came first.
     pub(crate) fn go_to(&mut self, at: Span) -> bool {
         let far = self.run.current().end + ORDER_SPAN;
         let mut arrived = false;
@@ -149,8 +149,8 @@ impl Model {
         self.playback.leave_moment();
         let end = self.run.now() + ORDER_SPAN;
         let mut budget = ORDER_EVENTS;
-        // The states before and after are compared, so that the answer does not depend on how this moment was
-        // reached.
+        // The states before and after are compared, so that the answer does not depend on how this
+        // moment was reached.
         let before = (
             leaders(self.sim()),
             commit(self.sim()),
@@ -186,8 +186,8 @@ impl Model {
         reached
     }
 
-    /// Runs to the moment in which the first node asks for votes, so that the page opens with something to
-    /// see.
+    /// Runs to the moment in which the first node asks for votes, so that the page opens with
+    /// something to see.
     pub(crate) fn run_to_first_election(&mut self) {
         self.run_to_first(|sim| {
             let mut views = sim.nodes().filter_map(|id| sim.node(id));
@@ -204,7 +204,8 @@ impl Model {
         }
     }
 
-    /// Goes to the next or the previous important event. If none is known ahead, runs until one happens.
+    /// Goes to the next or the previous important event. If none is known ahead, runs until one
+    /// happens.
     fn turn(&mut self, forward: bool) {
         self.playback.playing = false;
         self.playback.leave_moment();

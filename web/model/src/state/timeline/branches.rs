@@ -1,6 +1,6 @@
-//! Branches: switching, naming, deleting and comparing them. The ghost is the cluster as it would be without
-//! the last intervention. Another branch and the ghost are executed from the closest checkpoint, within a
-//! limit, and leave the run itself as it is.
+//! Branches: switching, naming, deleting and comparing them. The ghost is the cluster as it would
+//! be without the last intervention. Another branch and the ghost are executed from the closest
+//! checkpoint, within a limit, and leave the run itself as it is.
 
 use std::rc::Rc;
 
@@ -42,7 +42,8 @@ pub struct Difference {
 }
 
 impl Run {
-    /// The difference between the present branch and another one, as far as both have been executed.
+    /// The difference between the present branch and another one, as far as both have been
+    /// executed.
     pub fn difference(&self, other: usize) -> Option<Difference> {
         let (ours, theirs) = (&self.current().journal, &self.branches.get(other)?.journal);
         // The journals can begin at different events, because each has a limit.
@@ -118,8 +119,8 @@ impl Model {
         }
     }
 
-    /// Deletes a branch with its bookmarks, unless it is the present one. Its children keep what they share
-    /// with it.
+    /// Deletes a branch with its bookmarks, unless it is the present one. Its children keep what
+    /// they share with it.
     fn delete_branch(&mut self, number: usize) {
         if number == self.run.branch {
             return;

@@ -1,4 +1,5 @@
-//! The way of each message from its sender to where it arrived or was lost, for the space-time diagram.
+//! The way of each message from its sender to where it arrived or was lost, for the space-time
+//! diagram.
 
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::sim::{End, EventDetail, FlightId, Packet, SimEvent};

@@ -1,5 +1,5 @@
-//! A recording of real servers in the place of a simulated run. It can be played forth and back, and nothing in it can be
-//! changed.
+//! A recording of real servers in the place of a simulated run. It can be played forth and back,
+//! and nothing in it can be changed.
 
 use std::rc::Rc;
 

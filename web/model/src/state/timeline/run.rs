@@ -1,7 +1,7 @@
-//! Runs, branches and moments. A run is a seed, a number of nodes and a list of interventions; a moment is a
-//! branch and an event. The page stores no state of a run beside a few checkpoints: every other moment is
-//! executed again from the closest checkpoint before it. An intervention in the past starts a new branch and
-//! leaves the old one as it is.
+//! Runs, branches and moments. A run is a seed, a number of nodes and a list of interventions; a
+//! moment is a branch and an event. The page stores no state of a run beside a few checkpoints:
+//! every other moment is executed again from the closest checkpoint before it. An intervention in
+//! the past starts a new branch and leaves the old one as it is.
 
 use std::rc::Rc;
 
@@ -19,8 +19,9 @@ use crate::state::{client_event, is_in_journal};
 
 /// Events between two checkpoints at the end of a branch.
 const GAP_EVENTS: u64 = 340;
-/// The greatest gap within the last `RECENT`. A seek executes at most so many events, which takes some tens
-/// of milliseconds in a browser. The factor is a power of two, so that merged gaps come to exactly this.
+/// The greatest gap within the last `RECENT`. A seek executes at most so many events, which takes
+/// some tens of milliseconds in a browser. The factor is a power of two, so that merged gaps come
+/// to exactly this.
 const GAP_RECENT: u64 = 16 * GAP_EVENTS;
 /// The greatest gap before `RECENT`, a part of a second, until a branch has `OLD` such gaps.
 const GAP_OLD: u64 = 16 * GAP_RECENT;
@@ -295,7 +296,8 @@ impl Run {
         }
     }
 
-    /// Runs on to the moment after an event, and from there to a time. False if the budget ended first.
+    /// Runs on to the moment after an event, and from there to a time. False if the budget ended
+    /// first.
     pub(crate) fn advance_to(&mut self, event: u64, at: Span, mut budget: u64) -> bool {
         if event == u64::MAX {
             return self.advance(at, budget);
@@ -315,7 +317,8 @@ impl Run {
         true
     }
 
-    /// Runs one event, or carries out the intervention that comes next. False if nothing will ever happen.
+    /// Runs one event, or carries out the intervention that comes next. False if nothing will ever
+    /// happen.
     pub fn step(&mut self) -> bool {
         if self.recording.is_some() {
             return self.step_recording();
@@ -358,8 +361,8 @@ impl Run {
         }
         self.sim.intervene(&intervention);
         self.done += 1;
-        // The simulator has recorded the intervention with its moment. The branch takes the record over,
-        // because the simulator forgets it when time is turned back.
+        // The simulator has recorded the intervention with its moment. The branch takes the record
+        // over, because the simulator forgets it when time is turned back.
         let recorded = self.sim.actions().last().cloned();
         self.branches[self.branch].interventions.extend(recorded);
         self.collect();
@@ -459,7 +462,8 @@ impl Run {
         }
     }
 
-    /// Carries out the next intervention of this branch again, in the very state in which it was made first.
+    /// Carries out the next intervention of this branch again, in the very state in which it was
+    /// made first.
     fn repeat(&mut self) {
         let interventions = &self.branches[self.branch].interventions;
         if let Some(next) = interventions.get(self.done) {
@@ -543,8 +547,8 @@ impl Run {
     }
 }
 
-/// Runs one event of a simulator, or carries out the intervention that comes next, of which `done` have been.
-/// False if nothing will ever happen.
+/// Runs one event of a simulator, or carries out the intervention that comes next, of which `done`
+/// have been. False if nothing will ever happen.
 pub(crate) fn step(sim: &mut Sim, interventions: &[TimedAction], done: &mut usize) -> bool {
     let next = interventions.get(*done);
     match next.filter(|next| next.event <= sim.events()) {
@@ -563,8 +567,8 @@ pub(crate) fn repeat(sim: &mut Sim, intervention: &TimedAction) {
     sim.intervene(&intervention.intervention);
 }
 
-/// Removes checkpoints that are not needed. Gaps grow with age, but none holds more events than can be
-/// executed while a visitor waits.
+/// Removes checkpoints that are not needed. Gaps grow with age, but none holds more events than can
+/// be executed while a visitor waits.
 fn thin(checkpoints: &mut Vec<Checkpoint>) {
     let Some((end, now)) = checkpoints.last().map(|last| (last.event, last.at)) else {
         return;

@@ -6,7 +6,8 @@ use crate::state::{Lanes, Model};
 
 /// How much of the width lies before the present moment. Messages under way arrive in the rest.
 const PAST: f64 = 0.86;
-/// Heights in pixels: below the first the diagram closes, the others are the least and the greatest.
+/// Heights in pixels: below the first the diagram closes, the others are the least and the
+/// greatest.
 const CLOSES: u32 = 90;
 const LEAST: u32 = 120;
 const GREATEST: u32 = 640;
@@ -58,7 +59,8 @@ impl DiagramState {
         (now.0 as f64 - self.span() * PAST).max(0.0)
     }
 
-    /// Moves the left edge by thousandths of the width. At the present moment the diagram follows it again.
+    /// Moves the left edge by thousandths of the width. At the present moment the diagram follows
+    /// it again.
     fn pan(&mut self, by: i64, now: Span) {
         let there = (self.from(now) + self.span() * by as f64 / 1_000.0).max(0.0);
         self.left_edge = (there < self.following(now)).then_some(Span(there as u64));

@@ -1,5 +1,5 @@
-//! What the panels on the right show: which calls, which values, which part of the tree. None of it is part
-//! of the run.
+//! What the panels on the right show: which calls, which values, which part of the tree. None of it
+//! is part of the run.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
@@ -43,7 +43,8 @@ pub struct Panels {
 }
 
 impl Panels {
-    /// Prepares for another run. Choices about the tree and the clients of the old one mean nothing there.
+    /// Prepares for another run. Choices about the tree and the clients of the old one mean nothing
+    /// there.
     pub(crate) fn renew(&mut self) {
         *self = Self {
             window: self.window,
@@ -164,8 +165,8 @@ mod tests {
         assert!(model.committed_before(NodeId(1), Span::from_ms(1_000)) > 0);
         model.seek(Span::from_ms(2_000));
         assert!(model.held().is_none(), "there it is not held yet");
-        // A branch that forks before the held moment does not show the held tree, one that forks after it
-        // does.
+        // A branch that forks before the held moment does not show the held tree, one that forks
+        // after it does.
         model.update(Intervene::Loss(1));
         model.seek(Span::from_ms(4_500));
         assert!(model.held().is_none());

@@ -1,5 +1,5 @@
-//! What a link says of the page: taken from the model, and shown again when the link is opened. A link can
-//! say anything, so what does not exist in its run is left out.
+//! What a link says of the page: taken from the model, and shown again when the link is opened. A
+//! link can say anything, so what does not exist in its run is left out.
 
 use otterkeeper_sim::base::id::NodeId;
 

@@ -1,4 +1,5 @@
-//! The editor itself: a transparent text field above the same text with line numbers, colours and marks.
+//! The editor itself: a transparent text field above the same text with line numbers, colours and
+//! marks.
 
 use otterkeeper_web_model::live::{HEX_LINE, Notation, View, changed_lines, tokens};
 use yew::prelude::*;

@@ -91,7 +91,8 @@ fn tools(page: Page) -> Html {
         });
         page.button("browser-download", "btn", Some(DOWNLOAD), save)
     });
-    // Deleting takes a permission on the parent, so a znode that cannot be read may still be deleted.
+    // Deleting takes a permission on the parent, so a znode that cannot be read may still be
+    // deleted.
     let exists = chosen.editor().is_some() || chosen.error == Some(Error::NoAuth);
     let delete = (exists && !path::is_system(&chosen.path)).then(|| {
         let doom = page.asking(|znodes| vec![znodes.doom()]);

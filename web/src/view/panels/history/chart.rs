@@ -1,4 +1,5 @@
-//! The chart of the calls: a lane for each client, a bar for each call, and what was broken behind them.
+//! The chart of the calls: a lane for each client, a bar for each call, and what was broken behind
+//! them.
 
 use litemap::LiteMap;
 use otterkeeper_sim::base::time::{Span, Time};
@@ -166,8 +167,8 @@ fn drawn_bar(
     }
 }
 
-/// Time that is stretched where much happens: a call takes milliseconds, and the next one can come seconds
-/// later.
+/// Time that is stretched where much happens: a call takes milliseconds, and the next one can come
+/// seconds later.
 struct Axis {
     /// Moments, and how far along the axis each is, from 0 to 1.
     stops: Vec<(u64, f64)>,
@@ -179,7 +180,8 @@ impl Axis {
         let mut moments: Vec<u64> = within.chain([from.0, to.0]).collect();
         moments.sort_unstable();
         moments.dedup();
-        // Half of the width follows the clock. The other half is divided equally between the moments.
+        // Half of the width follows the clock. The other half is divided equally between the
+        // moments.
         let all = (to.0 - from.0).max(1) as f64;
         let gaps = moments.len().saturating_sub(1).max(1) as f64;
         let stop = |(place, at): (usize, &u64)| {

@@ -1,4 +1,5 @@
-//! The groups of calls that can be hidden: by client, and by kind. Hidden calls are judged all the same.
+//! The groups of calls that can be hidden: by client, and by kind. Hidden calls are judged all the
+//! same.
 
 use litemap::LiteMap;
 use otterkeeper_sim::sim::ClientId;
@@ -129,7 +130,8 @@ mod tests {
             model.update(Panel::ToggleKind(place));
         }
         assert_eq!(count(&model), (all, some, kinds));
-        // Without the workload, the visitor's calls are left, which can be older than all that were shown.
+        // Without the workload, the visitor's calls are left, which can be older than all that were
+        // shown.
         let callers = model.cluster().callers();
         let callers = callers.into_iter().filter(|id| 1_000 <= id.0);
         for client in callers {

@@ -1,5 +1,5 @@
-//! How long each reply took, by the time of its request. The scale is logarithmic, because an election can
-//! delay a reply a thousandfold.
+//! How long each reply took, by the time of its request. The scale is logarithmic, because an
+//! election can delay a reply a thousandfold.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::state::Model;

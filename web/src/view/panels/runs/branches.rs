@@ -1,4 +1,5 @@
-//! The branches of a run as a tree: a lane of virtual time for each, which joins its parent at the fork.
+//! The branches of a run as a tree: a lane of virtual time for each, which joins its parent at the
+//! fork.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::seconds;
@@ -185,7 +186,8 @@ fn label(model: &Model, lanes: &[Lane], lane: &Lane) -> String {
     model.words.with("branch-fork", &[name, parent, from, end])
 }
 
-/// A click on a lane switches to its branch, and to the time below the pointer if the lane has one there.
+/// A click on a lane switches to its branch, and to the time below the pointer if the lane has one
+/// there.
 fn clicked(props: &PanelProps, lane: &Lane, scale: Scale) -> Callback<MouseEvent> {
     let (handle, number) = (props.handle.clone(), lane.branch);
     let times = lane.start()..=lane.end;
@@ -237,8 +239,8 @@ mod tests {
         Span::from_ms(ms)
     }
 
-    /// Branch 1 runs to 3 s. Branch 2 leaves it at 2 s and runs to 4 s, 3 leaves 2 at 2.5 s, and 4 leaves 1
-    /// at 1 s.
+    /// Branch 1 runs to 3 s. Branch 2 leaves it at 2 s and runs to 4 s, 3 leaves 2 at 2.5 s, and 4
+    /// leaves 1 at 1 s.
     fn grown() -> Model {
         let mut model = Model::new(3, 42, Lang::En);
         model.playback.playing = false;

@@ -1,5 +1,5 @@
-//! Two branches side by side: their first difference, and their nodes at this moment. Also the ghost on the
-//! stage, which shows the nodes as they would be without the last intervention.
+//! Two branches side by side: their first difference, and their nodes at this moment. Also the
+//! ghost on the stage, which shows the nodes as they would be without the last intervention.
 
 use std::rc::Rc;
 

@@ -1,4 +1,5 @@
-//! The cards of the ZooKeeper stage: what each client is doing and what is left of its session, and the storage that a lock protects.
+//! The cards of the ZooKeeper stage: what each client is doing and what is left of its session, and
+//! the storage that a lock protects.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::Words;

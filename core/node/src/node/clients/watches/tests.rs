@@ -1,5 +1,5 @@
-//! Watches as clients see them: which watch hears of which change, the order of events and replies, and the events after a
-//! reconnect.
+//! Watches as clients see them: which watch hears of which change, the order of events and replies,
+//! and the events after a reconnect.
 
 mod limits;
 mod restoring;
@@ -43,8 +43,8 @@ fn watch(alone: &mut Alone, conn: ConnId, line: &str) {
     );
 }
 
-/// On a tree with /a and /a/b, one connection registers these watches. It gets the events `first` for a change, and `again`
-/// when the change is made once more (after its opposite).
+/// On a tree with /a and /a/b, one connection registers these watches. It gets the events `first`
+/// for a change, and `again` when the change is made once more (after its opposite).
 #[track_caller]
 fn row(watches: &[&str], change: &str, first: &[&str]) {
     let mut alone = Alone::new();
@@ -187,8 +187,8 @@ fn trap_6_recursive_watches_name_what_changed() {
     );
 }
 
-/// An event goes out before the first reply that shows the change, and never before the reply to the read that registered
-/// its watch.
+/// An event goes out before the first reply that shows the change, and never before the reply to
+/// the read that registered its watch.
 #[test]
 fn trap_7_events_and_answers_keep_their_order() {
     let mut alone = Alone::new();
@@ -229,7 +229,8 @@ fn trap_7_events_and_answers_keep_their_order() {
     );
 }
 
-/// A multi that fails fires no watch. One that succeeds fires for each operation, but each one-shot watch only once.
+/// A multi that fails fires no watch. One that succeeds fires for each operation, but each one-shot
+/// watch only once.
 #[test]
 fn trap_8_watches_and_multi() {
     let mut alone = Alone::new();
@@ -376,7 +377,8 @@ fn many_reads_succeed_or_fail_alone_and_leave_no_watch() {
     assert!(alone.node().view().watches().is_empty());
 }
 
-/// `getEphemerals` compares its prefix as text, and lists ephemeral znodes of the client's own session only.
+/// `getEphemerals` compares its prefix as text, and lists ephemeral znodes of the client's own
+/// session only.
 #[test]
 fn ephemerals_by_prefix() {
     let mut alone = Alone::new();
@@ -532,7 +534,8 @@ fn watches_resume_from_a_zxid() {
     assert_eq!(events, below.map(|text| text.replacen('1', "2", 1)));
 }
 
-/// Beyond the history the reply says that events are missing, and the watch is registered all the same.
+/// Beyond the history the reply says that events are missing, and the watch is registered all the
+/// same.
 #[test]
 fn a_watch_that_resumes_too_late_learns_that_events_are_missing() {
     let mut alone = Alone::with(|config| config.watch_history_bytes = 2_000);

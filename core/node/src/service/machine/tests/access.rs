@@ -12,7 +12,8 @@ pub(super) fn list(text: &str) -> Vec<Acl> {
     }
 }
 
-/// Runs lines on one machine, each with the identities of its client (`scheme:id`, separated by spaces).
+/// Runs lines on one machine, each with the identities of its client (`scheme:id`, separated by
+/// spaces).
 fn check_as(lines: &[(&str, &str, &str)]) -> Log {
     let mut log = Log::new();
     for (ids, line, expected) in lines {
@@ -64,8 +65,8 @@ fn permissions_are_checked_in_zookeepers_order() {
             "setacl /p/e world:anyone:r",
             "c6 m6 p6 t6000/6000 v0/0/1 o2 d0 n0",
         ),
-        // The order of checks in a create: path, list, parent, permission, the whole path, exists, ephemeral
-        // parent.
+        // The order of checks in a create: path, list, parent, permission, the whole path, exists,
+        // ephemeral parent.
         ("", "createacl no-slash -", "BAD_ARGUMENTS"),
         ("", "createacl /no/x -", "INVALID_ACL"),
         ("", "createacl /p/x -", "INVALID_ACL"),
@@ -195,7 +196,8 @@ fn a_change_carries_the_list_of_its_moment() {
     assert_eq!(log.changes[0].acl, None);
 }
 
-/// Lists of a failed multi leave no trace, and the same commands give the same numbers on another member.
+/// Lists of a failed multi leave no trace, and the same commands give the same numbers on another
+/// member.
 #[test]
 fn numbers_of_lists_are_the_same_everywhere() {
     let lines: Vec<String> = (0..40)

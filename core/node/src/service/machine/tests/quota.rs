@@ -1,5 +1,5 @@
-//! Quotas: soft limits only count, hard limits refuse, and the usage is kept up to date without a walk over
-//! the tree.
+//! Quotas: soft limits only count, hard limits refuse, and the usage is kept up to date without a
+//! walk over the tree.
 
 use super::*;
 use crate::service::quota::Usage;
@@ -110,8 +110,8 @@ fn the_nearest_quota_counts_and_the_root_can_have_one() {
     let count = |log: &Log, path: &str| {
         Usage::parse(log.machine.tree.get(path).unwrap().data().unwrap()).count
     };
-    // The root counts /, /a, /a/b, /other, six znodes of the system, two of the quota itself, and /b. /a/c
-    // counts only in the nearest quota.
+    // The root counts /, /a, /a/b, /other, six znodes of the system, two of the quota itself, and
+    // /b. /a/c counts only in the nearest quota.
     assert_eq!(count(&log, "/zookeeper/quota/zookeeper_stats"), 13);
     assert_eq!(count(&log, STATS), 3);
     // A subtree without limits counts nothing, and its znodes then count in the next quota above.

@@ -1,6 +1,6 @@
-//! Random commands, as clients can send them: each gives a result, the same one on every member, and none
-//! panics. One machine runs the commands as they were made. The other decodes them from bytes, and goes
-//! through snapshots on the way.
+//! Random commands, as clients can send them: each gives a result, the same one on every member,
+//! and none panics. One machine runs the commands as they were made. The other decodes them from
+//! bytes, and goes through snapshots on the way.
 
 use proptest::collection::vec;
 use proptest::option;

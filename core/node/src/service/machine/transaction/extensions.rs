@@ -9,8 +9,9 @@ use crate::request::{Acl, CreateMode, Error, Response};
 use crate::service::path;
 use crate::service::znode_write::AskedAcl;
 
-/// Limit on the znodes that the recursive removals of one transaction delete. A short request could otherwise hold up every
-/// member for seconds. All members must agree on it, so changing it needs a new feature level.
+/// Limit on the znodes that the recursive removals of one transaction delete. A short request could
+/// otherwise hold up every member for seconds. All members must agree on it, so changing it needs a
+/// new feature level.
 pub(in crate::service::machine) const MAX_REMOVED: u32 = 100_000;
 
 impl Transaction<'_> {

@@ -22,7 +22,8 @@ struct Past {
 }
 
 impl FaultPhase<'_> {
-    /// Lets the empty servers join a new cluster of one, except those that the lost cluster had removed.
+    /// Lets the empty servers join a new cluster of one, except those that the lost cluster had
+    /// removed.
     pub(super) fn grow(&mut self) -> Flow {
         let is_whole = |sim: &Sim| {
             let Some(leader) = sim.leader_view() else {
@@ -94,7 +95,8 @@ impl FaultPhase<'_> {
         }
     }
 
-    /// Does what a server's driver does, until a condition holds. Returns false if it does not hold within `limit`.
+    /// Does what a server's driver does, until a condition holds. Returns false if it does not hold
+    /// within `limit`.
     fn join_until(
         &mut self,
         past: &Past,
@@ -113,7 +115,8 @@ impl FaultPhase<'_> {
         Ok(true)
     }
 
-    /// Offers the leader an empty server with this number. If the member is well, that server is an impostor.
+    /// Offers the leader an empty server with this number. If the member is well, that server is an
+    /// impostor.
     fn apply_as(&mut self, id: NodeId, past: &Past) -> Flow {
         let Some(leader) = self.sim.leader_view() else {
             return Ok(());
@@ -127,7 +130,8 @@ impl FaultPhase<'_> {
             return Ok(());
         };
         let is_replacement = leader.machine().members().settled().member(id).is_some();
-        // The old replica's last answer can be older than the loss of its disk, by far less than this.
+        // The old replica's last answer can be older than the loss of its disk, by far less than
+        // this.
         let is_early = self.sim.now() < past.wiped_at + Span(SILENCE.0 / 2);
         if is_well || is_replacement && is_early {
             return self.fail(

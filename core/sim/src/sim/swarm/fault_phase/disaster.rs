@@ -26,7 +26,8 @@ impl FaultPhase<'_> {
         Ok(())
     }
 
-    /// Recovers from a member that has missed the last change of the lock's holder, if the cluster can spare one.
+    /// Recovers from a member that has missed the last change of the lock's holder, if the cluster
+    /// can spare one.
     pub(super) fn recover(&mut self) -> Flow {
         let id = self.pick(self.voters.clone());
         if 3 <= self.voters.len() {
@@ -45,7 +46,8 @@ impl FaultPhase<'_> {
         let now = self.sim.now();
         self.sim.contenders[HOLDER].assign(Task::Unlock, now);
         let has_passed = |sim: &Sim| sim.contenders[WAITER].holds();
-        // The delete may be lost with its connection. The holder then finds that it still has the lock.
+        // The delete may be lost with its connection. The holder then finds that it still has the
+        // lock.
         self.wait(Span::from_ms(5_000), has_passed)?;
         let now = self.sim.now();
         self.sim.contenders[HOLDER].assign(Task::Lock, now);

@@ -294,8 +294,8 @@ impl FaultPhase<'_> {
         workers.iter().map(|worker| worker.session).collect()
     }
 
-    /// Waits for a leader that is elected within `election`, and then leads and commits for `keep`. Returns the longest
-    /// time without an acknowledged write.
+    /// Waits for a leader that is elected within `election`, and then leads and commits for `keep`.
+    /// Returns the longest time without an acknowledged write.
     fn await_reign(&mut self, victim: NodeId, election: Span, keep: Span) -> Result<Span, Over> {
         let begun = self.sim.now();
         let mut reign: Option<Reign> = None;

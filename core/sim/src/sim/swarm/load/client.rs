@@ -1,4 +1,5 @@
-//! A client that pipelines its requests and reads at a given speed, with the timeouts of ZooKeeper's Java client.
+//! A client that pipelines its requests and reads at a given speed, with the timeouts of
+//! ZooKeeper's Java client.
 
 use alloc::collections::VecDeque;
 use alloc::format;

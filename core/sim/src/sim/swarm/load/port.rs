@@ -1,4 +1,5 @@
-//! The client connections of one member. They drive the windows, turns and buffers of `flow` as the server's do.
+//! The client connections of one member. They drive the windows, turns and buffers of `flow` as the
+//! server's do.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::rc::Rc;
@@ -35,7 +36,8 @@ pub(super) struct Port {
     line: WriteLine,
     pipelines: Rc<Pipelines>,
     long_requests: LongRequests,
-    /// The inputs of the next step, the bytes of the writes among them, and the connections that have shown life.
+    /// The inputs of the next step, the bytes of the writes among them, and the connections that
+    /// have shown life.
     inputs: Vec<NodeInput>,
     write_bytes: u64,
     touched: Vec<ConnId>,
@@ -135,7 +137,8 @@ impl Port {
         buffers.max().unwrap_or(0)
     }
 
-    /// Does what the connections do between two steps. Returns the inputs of the next one, and the bytes handled.
+    /// Does what the connections do between two steps. Returns the inputs of the next one, and the
+    /// bytes handled.
     pub(super) fn serve(
         &mut self,
         now: Time,
@@ -326,7 +329,8 @@ impl Port {
         work
     }
 
-    /// Encodes the outputs of a connection that are ready, and writes what its socket takes. Returns the bytes written.
+    /// Encodes the outputs of a connection that are ready, and writes what its socket takes.
+    /// Returns the bytes written.
     fn write(&mut self, id: ConnId, now: Time, view: View<'_>, client: &mut Client) -> usize {
         let Some(conn) = self.conns.get_mut(&id) else {
             return 0;

@@ -1,4 +1,5 @@
-//! The uneven loads. Sizes are given in a server's bytes. Meanwhile a light reader at each member must notice nothing.
+//! The uneven loads. Sizes are given in a server's bytes. Meanwhile a light reader at each member
+//! must notice nothing.
 
 mod oversized;
 
@@ -23,7 +24,8 @@ const WAIT_TIMEOUT: Span = Span::from_ms(30_000);
 const PROMPTLY: Span = Span::from_ms(200);
 /// The time in which a large request is served although others hold its memory and do nothing.
 const A_FEW_SECONDS: Span = Span::from_ms(5_000);
-/// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that go on.
+/// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that
+/// go on.
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +33,8 @@ const CATCH_UP_SPEED: u64 = 16_000_000;
 pub enum Workload {
     /// Many clients pipeline values of up to 900 kB through one member.
     LargeWrites,
-    /// A session creates thousands of ephemerals below a large parent, and closes, while another lists them.
+    /// A session creates thousands of ephemerals below a large parent, and closes, while another
+    /// lists them.
     WideParent,
     /// Many containers with long paths become empty at once.
     CleanUp,

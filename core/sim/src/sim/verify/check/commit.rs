@@ -1,5 +1,5 @@
-//! What must hold about committed entries: they stay, every later leader has them, and a majority of disks
-//! had them first.
+//! What must hold about committed entries: they stay, every later leader has them, and a majority
+//! of disks had them first.
 
 use alloc::vec::Vec;
 
@@ -55,7 +55,8 @@ impl Checker {
         }
     }
 
-    /// Whether a member's log up to an index is another one than was committed, as far as both are kept.
+    /// Whether a member's log up to an index is another one than was committed, as far as both are
+    /// kept.
     fn differs(&mut self, id: NodeId, index: u64) -> bool {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return false;
@@ -95,7 +96,8 @@ impl Checker {
         true
     }
 
-    /// An entry that is committed is on the disks of a majority, in a joint configuration of each of both.
+    /// An entry that is committed is on the disks of a majority, in a joint configuration of each
+    /// of both.
     fn is_on_majority(&mut self, id: NodeId, commit: Index, disks: &[&Disk]) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;

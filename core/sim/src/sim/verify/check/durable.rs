@@ -1,5 +1,5 @@
-//! What a member says must survive a crash at that moment: the facts in each message, the state that clients
-//! see, and after a crash what was said before it.
+//! What a member says must survive a crash at that moment: the facts in each message, the state
+//! that clients see, and after a crash what was said before it.
 
 use super::{Checker, Finding, Property, Shadow, shadow};
 use crate::base::id::{Index, NodeId, Term};
@@ -41,8 +41,8 @@ impl Checker {
         }
     }
 
-    /// A member sends a message, and its disk holds the term, the vote and the entries that the message
-    /// states.
+    /// A member sends a message, and its disk holds the term, the vote and the entries that the
+    /// message states.
     pub(crate) fn durable_before_sent(
         &mut self,
         id: NodeId,
@@ -81,8 +81,9 @@ impl Checker {
         self.found.extend(broken.into_iter().flatten());
     }
 
-    /// A member shows a client the state at this zxid, and its disk holds that state. With a reserve it is enough that the
-    /// state is committed, which `is_on_majority` has found on the disks of a majority.
+    /// A member shows a client the state at this zxid, and its disk holds that state. With a
+    /// reserve it is enough that the state is committed, which `is_on_majority` has found on the
+    /// disks of a majority.
     pub(crate) fn durable_before_shown(&mut self, id: NodeId, zxid: Index, disk: &Disk) {
         let has_reserve = shadow(&mut self.shadows, id).is_some_and(|shadow| shadow.has_reserve);
         let is_on_majority = has_reserve && zxid.0 < self.committed.next();

@@ -1,5 +1,5 @@
-//! The facts that contradict an invariant. They are kept in parts, so that the page can describe them in each
-//! language; `Display` gives one English sentence.
+//! The facts that contradict an invariant. They are kept in parts, so that the page can describe
+//! them in each language; `Display` gives one English sentence.
 
 use alloc::string::String;
 use core::fmt;
@@ -194,8 +194,8 @@ pub enum Finding {
         /// The index of the latest configuration.
         newest: Index,
     },
-    /// A leader changes the configuration before the change before it, or an entry of its own term, is
-    /// committed.
+    /// A leader changes the configuration before the change before it, or an entry of its own term,
+    /// is committed.
     EarlyChange {
         /// The leader.
         node: NodeId,

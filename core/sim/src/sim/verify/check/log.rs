@@ -1,5 +1,5 @@
-//! What must hold about the logs of members. Each log has a shadow: a chain of hashes, so that two logs are
-//! compared in one step whatever their length.
+//! What must hold about the logs of members. Each log has a shadow: a chain of hashes, so that two
+//! logs are compared in one step whatever their length.
 
 use super::{Checker, Finding, Property, TAILS, shadow};
 use crate::base::id::{Index, NodeId, Term};
@@ -26,7 +26,8 @@ impl Checker {
         self.follow_new_entries(id, view, same);
     }
 
-    /// The log may begin elsewhere than before: after a boot, or because a snapshot replaced a part of it.
+    /// The log may begin elsewhere than before: after a boot, or because a snapshot replaced a part
+    /// of it.
     fn follow_snapshot(&mut self, id: NodeId, view: View<'_>) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;
@@ -61,9 +62,9 @@ impl Checker {
         }
     }
 
-    /// Entries at the end may be gone, or replaced by others. A leader never changes its own log, and no
-    /// member takes back an entry that it has acknowledged in this term. Returns the last index that stayed
-    /// as it was.
+    /// Entries at the end may be gone, or replaced by others. A leader never changes its own log,
+    /// and no member takes back an entry that it has acknowledged in this term. Returns the last
+    /// index that stayed as it was.
     fn follow_removal(&mut self, id: NodeId, view: View<'_>) -> u64 {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return 0;
@@ -100,8 +101,8 @@ impl Checker {
         same
     }
 
-    /// Takes over the entries after an index. Logs that hold an entry of the same index and term are equal up
-    /// to that entry.
+    /// Takes over the entries after an index. Logs that hold an entry of the same index and term
+    /// are equal up to that entry.
     fn follow_new_entries(&mut self, id: NodeId, view: View<'_>, after: u64) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;

@@ -1,5 +1,5 @@
-//! What must hold about changes of the configuration. The checks read configurations from the logs, not from
-//! what members make of them.
+//! What must hold about changes of the configuration. The checks read configurations from the logs,
+//! not from what members make of them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -17,8 +17,8 @@ use crate::sim::world::disk::Disk;
 pub(super) type Joined = BTreeMap<(NodeId, ReplicaId), Index>;
 
 impl Checker {
-    /// Each member acts by the latest configuration in its log, committed or not. If the log has none, the
-    /// member acts by the one in force at the index of its snapshot.
+    /// Each member acts by the latest configuration in its log, committed or not. If the log has
+    /// none, the member acts by the one in force at the index of its snapshot.
     pub(super) fn latest_configuration(&mut self, id: NodeId, view: View<'_>) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;
@@ -26,7 +26,8 @@ impl Checker {
         let at = view.configuration_index();
         let newest = shadow.changes.last().copied();
         let in_log = newest.and_then(|newest| configuration_at(view, newest));
-        // A booted member has the configuration of its snapshot, and nothing later up to that index.
+        // A booted member has the configuration of its snapshot, and nothing later up to that
+        // index.
         let snapshot = view.snapshot().map(|meta| meta.last.index);
         let acts_by_it = match in_log {
             Some(members) => {
@@ -52,8 +53,8 @@ impl Checker {
         }
     }
 
-    /// A leader changes the configuration only when the change before it, and an entry of its own term, are
-    /// committed. A learner gets a vote only when it has caught up.
+    /// A leader changes the configuration only when the change before it, and an entry of its own
+    /// term, are committed. A learner gets a vote only when it has caught up.
     pub(super) fn one_change(&mut self, id: NodeId, view: View<'_>, disks: &[&Disk]) {
         let Some(shadow) = self.shadows.get(place_of(id)) else {
             return;

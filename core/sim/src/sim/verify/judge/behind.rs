@@ -1,6 +1,6 @@
-//! How old was the state that a local read showed? ZooKeeper lets a member reply from what it has applied, so
-//! an old state is allowed. A read counts as old only if calls prove it: a write to the same znode was
-//! acknowledged before the read was sent, and the reply does not show that write.
+//! How old was the state that a local read showed? ZooKeeper lets a member reply from what it has
+//! applied, so an old state is allowed. A read counts as old only if calls prove it: a write to the
+//! same znode was acknowledged before the read was sent, and the reply does not show that write.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -17,7 +17,8 @@ use crate::sim::event::{Call, CallEnd};
 /// How far a local read was behind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Behind {
-    /// The age of the first write that the read missed: from its acknowledgement until the read was sent.
+    /// The age of the first write that the read missed: from its acknowledgement until the read was
+    /// sent.
     pub by: Span,
     /// That write: its client, and the number of the call.
     pub missed: (ClientId, u64),

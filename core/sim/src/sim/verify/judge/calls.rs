@@ -1,7 +1,7 @@
-//! Translates the calls of clients into a history of operations: writes, linearizable reads, and reads
-//! directly after a sync. Keys are znodes whose names are known (`hidden` has the others); the empty path is
-//! the root as a parent of sequential znodes. Ephemeral, container and TTL znodes are `mortal`, because they
-//! can be removed without a call.
+//! Translates the calls of clients into a history of operations: writes, linearizable reads, and
+//! reads directly after a sync. Keys are znodes whose names are known (`hidden` has the others);
+//! the empty path is the root as a parent of sequential znodes. Ephemeral, container and TTL znodes
+//! are `mortal`, because they can be removed without a call.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -33,8 +33,8 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    /// The state at a quiet moment by paths and data, without some trees. Of the operations that have taken
-    /// effect, only those in `kept` are named.
+    /// The state at a quiet moment by paths and data, without some trees. Of the operations that
+    /// have taken effect, only those in `kept` are named.
     pub(super) fn base(&self, start: &Start, kept: &[usize], without: &BTreeSet<String>) -> Base {
         let mut base = Base::default();
         let counts = |path: &str| !without.contains(top(path));
@@ -313,8 +313,8 @@ impl Recorder {
         }
     }
 
-    /// Notes the znodes that a call hides if replies from `until` on do not count. Must see all calls before
-    /// `take` sees the first.
+    /// Notes the znodes that a call hides if replies from `until` on do not count. Must see all
+    /// calls before `take` sees the first.
     pub(super) fn look(&mut self, call: &Call, until: Time) {
         let is_open = answer(call, until).is_none_or(|(_, reply)| is_unknown(reply));
         for op in ops(&call.request) {
@@ -431,8 +431,8 @@ impl Recorder {
         }
     }
 
-    /// The moment from which a call counts, or may count. `None` if the call never counts, or if its outcome
-    /// will stay unknown. The last sync of a client counts because a read may follow.
+    /// The moment from which a call counts, or may count. `None` if the call never counts, or if
+    /// its outcome will stay unknown. The last sync of a client counts because a read may follow.
     pub(super) fn counts(
         &mut self,
         call: &Call,

@@ -1,4 +1,5 @@
-//! Znodes that the search cannot follow: those whose names no reply has told, and trees that are given up.
+//! Znodes that the search cannot follow: those whose names no reply has told, and trees that are
+//! given up.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -43,8 +44,8 @@ fn stem(path: &str) -> Option<&str> {
 
 #[derive(Clone)]
 pub(super) struct Hidden {
-    /// The requested paths of sequential creates of unknown outcome. Each may have made a znode with some
-    /// number after that path.
+    /// The requested paths of sequential creates of unknown outcome. Each may have made a znode
+    /// with some number after that path.
     stems: BTreeSet<String>,
     tops: BTreeSet<String>,
 }
@@ -87,7 +88,8 @@ impl Hidden {
         first.is_some_and(|stem| stem.starts_with(&below))
     }
 
-    /// Gives trees up while there is too much to remember. Returns false if even that does not help.
+    /// Gives trees up while there is too much to remember. Returns false if even that does not
+    /// help.
     pub(super) fn fits(&mut self) -> bool {
         while STEMS < self.stems.len() {
             let in_trees = self.stems.iter().filter(|stem| parent(stem) != Some(""));

@@ -19,8 +19,8 @@ pub(super) struct Base {
     pub(super) cells: Vec<Known>,
     /// The highest number that each parent has given.
     pub(super) counters: Vec<(Arc<str>, u64)>,
-    /// Calls of unknown outcome that have taken effect in this state, although they go on into the next
-    /// window.
+    /// Calls of unknown outcome that have taken effect in this state, although they go on into the
+    /// next window.
     pub(super) gone: Vec<(ClientId, u64)>,
 }
 

@@ -1,5 +1,5 @@
-//! A reply that fits nowhere in the order of the others. It is kept in parts, so that the page can describe
-//! it in each language; `Display` gives one English sentence.
+//! A reply that fits nowhere in the order of the others. It is kept in parts, so that the page can
+//! describe it in each language; `Display` gives one English sentence.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,7 +18,8 @@ pub struct Misfit {
     pub did: String,
     /// The states of the call's znodes in each possible order of the other calls. At most 8.
     pub met: Vec<Vec<Met>>,
-    /// The parents of sequential znodes, with the highest number that each had given before the call.
+    /// The parents of sequential znodes, with the highest number that each had given before the
+    /// call.
     pub highest: Vec<(String, u64)>,
 }
 

@@ -1,11 +1,11 @@
-//! Judges the calls of a long run in windows that end at quiet moments. Every call that began before a quiet
-//! moment has returned before it. So all that remains of a window is the set of possible states after it,
-//! which is most often a single one. Calls of unknown outcome go on into the next window, because they may
-//! still take effect.
+//! Judges the calls of a long run in windows that end at quiet moments. Every call that began
+//! before a quiet moment has returned before it. So all that remains of a window is the set of
+//! possible states after it, which is most often a single one. Calls of unknown outcome go on into
+//! the next window, because they may still take effect.
 //!
-//! If the search takes too long, or leaves too many possible states, the window leaves out the trees that
-//! cause it, with all trees that a transaction joins to them. The next window knows of these trees only what
-//! its own replies show.
+//! If the search takes too long, or leaves too many possible states, the window leaves out the
+//! trees that cause it, with all trees that a transaction joins to them. The next window knows of
+//! these trees only what its own replies show.
 
 #[cfg(test)]
 mod tests;
@@ -30,11 +30,11 @@ use crate::sim::verify::linearizability::{
 
 /// Possible states at a quiet moment.
 const WAYS: usize = 16;
-/// Calls of unknown outcome that go on into the next window. Beyond that, the trees of the oldest are given
-/// up.
+/// Calls of unknown outcome that go on into the next window. Beyond that, the trees of the oldest
+/// are given up.
 const CARRIED: usize = 512;
-/// How often a window is searched again without the trees that were too hard. After that it is left out as a
-/// whole.
+/// How often a window is searched again without the trees that were too hard. After that it is left
+/// out as a whole.
 const RETRIES: u32 = 8;
 
 /// A call with its client.
@@ -47,8 +47,8 @@ pub enum Judgement {
     Order {
         /// The number of calls in that order.
         calls: usize,
-        /// The number of replies that were not checked: they came after their window had been judged, their
-        /// tree was too hard to search, or their znodes have unknown names.
+        /// The number of replies that were not checked: they came after their window had been
+        /// judged, their tree was too hard to search, or their znodes have unknown names.
         unchecked: usize,
         /// Trees below the root that could not be searched since the last quiet moment.
         undecided: Vec<String>,
@@ -219,9 +219,9 @@ impl Judge {
         self.end.get_or_insert(Judgement::Undecided);
     }
 
-    /// The last quiet moment up to `now`. After `must` a moment with calls under way will do, with as few as
-    /// possible; these calls then count as never answered. The second moment says from when on replies do not
-    /// count.
+    /// The last quiet moment up to `now`. After `must` a moment with calls under way will do, with
+    /// as few as possible; these calls then count as never answered. The second moment says from
+    /// when on replies do not count.
     pub(crate) fn quiet(&self, calls: &[Asked<'_>], now: Time, must: Time) -> Option<(Time, Time)> {
         // Znodes that are hidden only at this moment count as well.
         let mut recorder = Recorder::new(&self.hidden, &self.vague, &BTreeSet::new());
@@ -365,8 +365,8 @@ impl Judge {
         }
     }
 
-    /// Whether a read shows a value of a call from an earlier window, and another call may have taken effect
-    /// there instead.
+    /// Whether a read shows a value of a call from an earlier window, and another call may have
+    /// taken effect there instead.
     fn is_in_doubt(&self, window: &Window) -> bool {
         let history = &window.recorder.recorded.history;
         let all: Vec<usize> = (0..history.operations.len()).collect();
@@ -388,8 +388,8 @@ impl Window {
     }
 }
 
-/// The operations of unknown outcome that go on: those that have not taken effect in every possible state,
-/// and those that another one can stand for.
+/// The operations of unknown outcome that go on: those that have not taken effect in every possible
+/// state, and those that another one can stand for.
 fn kept(window: &Window, outcomes: &Outcomes) -> Vec<usize> {
     let history = &window.recorder.recorded.history;
     let steps = |number: usize| history.operations[number].what.steps();

@@ -1,6 +1,6 @@
-//! What replies demand of the order. A version that only grows must not pass a value while an operation that
-//! saw that value is still to be placed, and each version of such a key held one value. The demands let the
-//! search turn back early, and exclude no order that exists.
+//! What replies demand of the order. A version that only grows must not pass a value while an
+//! operation that saw that value is still to be placed, and each version of such a key held one
+//! value. The demands let the search turn back early, and exclude no order that exists.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

@@ -1,6 +1,6 @@
-//! Searches for an order of the operations of one group: places one after the other, and takes them out
-//! again. The search ends with the first order, or goes on until it has found all possible states after the
-//! group.
+//! Searches for an order of the operations of one group: places one after the other, and takes them
+//! out again. The search ends with the first order, or goes on until it has found all possible
+//! states after the group.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
@@ -149,8 +149,9 @@ impl<'a> Search<'a> {
         search
     }
 
-    /// Finds operations of unknown outcome that do the same, apart from values that no reply shows. The one
-    /// with the earliest call can always take effect first, so the other orders are left out.
+    /// Finds operations of unknown outcome that do the same, apart from values that no reply shows.
+    /// The one with the earliest call can always take effect first, so the other orders are left
+    /// out.
     fn find_elders(&mut self) {
         let shown = self.history.shown(self.group);
         let mut unknown: Vec<usize> = Vec::new();
@@ -244,7 +245,8 @@ impl<'a> Search<'a> {
         (way, order.collect())
     }
 
-    /// Places an operation if its outcome fits here, and if nothing shows that the search fails from here on.
+    /// Places an operation if its outcome fits here, and if nothing shows that the search fails
+    /// from here on.
     fn is_new(&mut self, place: usize) -> bool {
         let what = &self.history.operations[self.group[place]].what;
         if !self.state.place(what) || !self.leaves_room(place) {
@@ -258,8 +260,8 @@ impl<'a> Search<'a> {
         is_new
     }
 
-    /// The operations that can come next: all whose call is before the first open return. Those with the
-    /// earliest deadline are tried first.
+    /// The operations that can come next: all whose call is before the first open return. Those
+    /// with the earliest deadline are tried first.
     fn frame(&mut self, undo: usize) -> Frame {
         let start = self.candidates.len();
         let head = self.entries.len() - 1;
@@ -282,8 +284,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Leaves out operations of unknown outcome that no reply depends on yet. They matter once an operation
-    /// that must be placed shares a key with them, directly or through others.
+    /// Leaves out operations of unknown outcome that no reply depends on yet. They matter once an
+    /// operation that must be placed shares a key with them, directly or through others.
     fn leave_out(&mut self, start: usize) {
         let (mut touched, mut before) = (0, 1);
         while touched != before {

@@ -1,10 +1,10 @@
 //! The state after the operations that are placed, and whether one more fits there.
 //!
-//! A mortal value may have vanished at any moment without an operation, and an unknown value may be any. The
-//! search makes no choice for either: both stay as they are until a reply shows more. That excludes no order,
-//! because a mortal value can still vanish right before it has to be absent. It may allow a few orders too
-//! many: of the children of a value that vanishes only the nearest are considered, and values of one session
-//! may vanish at different moments.
+//! A mortal value may have vanished at any moment without an operation, and an unknown value may be
+//! any. The search makes no choice for either: both stay as they are until a reply shows more. That
+//! excludes no order, because a mortal value can still vanish right before it has to be absent. It
+//! may allow a few orders too many: of the children of a value that vanishes only the nearest are
+//! considered, and values of one session may vanish at different moments.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -35,8 +35,8 @@ enum Undo {
 }
 
 impl<'a> State<'a> {
-    /// The state of these keys and their children. The children matter because they keep a mortal value from
-    /// vanishing.
+    /// The state of these keys and their children. The children matter because they keep a mortal
+    /// value from vanishing.
     pub(super) fn new<'b>(
         kin: &'a Kin,
         start: &Start,
@@ -87,7 +87,8 @@ impl<'a> State<'a> {
         self.undo.len()
     }
 
-    /// Places an operation if its outcome fits here. If not, the caller takes back the steps that were done.
+    /// Places an operation if its outcome fits here. If not, the caller takes back the steps that
+    /// were done.
     pub(super) fn place(&mut self, what: &Outcome) -> bool {
         match what {
             Outcome::Read { key, seen: None } => self.may_lack(*key),

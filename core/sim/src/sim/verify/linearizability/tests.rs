@@ -1,5 +1,5 @@
-//! Small histories by hand. `tests/sim/linear.rs` compares the verdicts on random histories with those of another
-//! checker.
+//! Small histories by hand. `tests/sim/linear.rs` compares the verdicts on random histories with
+//! those of another checker.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -171,8 +171,8 @@ fn a_spent_budget_is_no_verdict() {
     assert_eq!(history.check(1), Verdict::Linearizable(vec![0]));
 }
 
-/// All sets overlap, and reads decide their order. Without its memory the search would try every order of the
-/// sets.
+/// All sets overlap, and reads decide their order. Without its memory the search would try every
+/// order of the sets.
 #[test]
 fn overlapping_sets_do_not_explode() {
     let blind = |value| {
@@ -274,8 +274,8 @@ fn lists(key: usize, children: &[usize]) -> Outcome {
     }
 }
 
-/// A name, operations with the moments of their calls and returns, and the operation that fits nowhere if
-/// there is one.
+/// A name, operations with the moments of their calls and returns, and the operation that fits
+/// nowhere if there is one.
 type Case = (&'static str, Vec<(u64, u64, Outcome)>, Option<usize>);
 
 /// Checks operations in a tree that is empty at first.

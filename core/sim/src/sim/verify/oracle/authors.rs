@@ -1,5 +1,5 @@
-//! The writes of each client, and what became of them. A write takes effect at most once, never after it was
-//! refused, and not after its connection was replaced.
+//! The writes of each client, and what became of them. A write takes effect at most once, never
+//! after it was refused, and not after its connection was replaced.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -23,7 +23,8 @@ pub(super) struct Sent {
     pub(super) multi: bool,
     /// The latest zxid that any client had seen when the write was sent.
     pub(super) after: Index,
-    /// The write cannot take effect after this zxid, where a later connection of its session was attached.
+    /// The write cannot take effect after this zxid, where a later connection of its session was
+    /// attached.
     until: Option<Index>,
     /// The zxid at which the write took effect.
     seen: Option<Index>,
@@ -98,8 +99,8 @@ impl Authors {
         }
     }
 
-    /// A session was attached to a new connection. Writes on the old connection cannot take effect after
-    /// that.
+    /// A session was attached to a new connection. Writes on the old connection cannot take effect
+    /// after that.
     pub(super) fn attached(&mut self, client: ClientId, zxid: Index) {
         let Some(all) = self.sent.get_mut(&client) else {
             return;
@@ -118,8 +119,8 @@ impl Authors {
         }
     }
 
-    /// Checks that a write can have taken effect at `zxid`. Returns all places that the write changed, the
-    /// first time that it is seen.
+    /// Checks that a write can have taken effect at `zxid`. Returns all places that the write
+    /// changed, the first time that it is seen.
     pub(super) fn happened(&mut self, mark: Mark, zxid: Index) -> Verdict<Vec<Target>> {
         let unknown = || {
             broken(

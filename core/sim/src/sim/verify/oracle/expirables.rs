@@ -1,5 +1,5 @@
-//! Container and TTL znodes: none is removed before it may be. That each is removed in the end is checked
-//! after the cluster was healed.
+//! Container and TTL znodes: none is removed before it may be. That each is removed in the end is
+//! checked after the cluster was healed.
 
 use alloc::format;
 use alloc::string::String;
@@ -23,7 +23,8 @@ struct Expirable {
     mark: Mark,
     /// The time to live. `None` for a container.
     ttl: Option<Span>,
-    /// When the create, or the last acknowledged set, was sent. The znode's time to live began no earlier.
+    /// When the create, or the last acknowledged set, was sent. The znode's time to live began no
+    /// earlier.
     touched: Since,
     /// Whether a delete of the last child was sent.
     may_end: bool,
@@ -64,7 +65,8 @@ impl Expirables {
         }
     }
 
-    /// The longest time to live, and the paths of the znodes that must be gone when that has passed.
+    /// The longest time to live, and the paths of the znodes that must be gone when that has
+    /// passed.
     pub(super) fn ending(&self) -> (Span, Vec<String>) {
         let longest = self.all.iter().filter_map(|znode| znode.ttl).max();
         let ends = |znode: &&Expirable| znode.ttl.is_some() || znode.is_empty;

@@ -1,5 +1,5 @@
-//! The places of the tree that the workload uses, and the marks of its writes. A mark names the client and
-//! the number of the call, in the znode's data or in its name.
+//! The places of the tree that the workload uses, and the marks of its writes. A mark names the
+//! client and the number of the call, in the znode's data or in its name.
 
 use alloc::format;
 use alloc::string::String;
@@ -26,7 +26,8 @@ pub(crate) const QUEUE: &str = "/q";
 /// The mark of a write: its client, and the number of the call.
 pub(super) type Mark = (ClientId, u64);
 
-/// A mark as a key. The client's number takes the upper 32 bits, because no client makes that many calls.
+/// A mark as a key. The client's number takes the upper 32 bits, because no client makes that many
+/// calls.
 pub(super) const fn of_mark((client, tag): Mark) -> Key<'static> {
     of_number((client.0 as u64) << 32 | tag)
 }

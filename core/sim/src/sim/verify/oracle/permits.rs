@@ -1,6 +1,6 @@
-//! Access control lists: a request is refused for lack of permission exactly if the znode's list forbids it.
-//! A mark identifies each list, and versions give the order of lists. Replies that show a version tell which
-//! list was in force.
+//! Access control lists: a request is refused for lack of permission exactly if the znode's list
+//! forbids it. A mark identifies each list, and versions give the order of lists. Replies that show
+//! a version tell which list was in force.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -62,7 +62,8 @@ struct Sent {
     /// The version that the list is, once that is known.
     version: Option<i32>,
     refused: bool,
-    /// The list cannot come into force after this zxid, where a later connection of its client was attached.
+    /// The list cannot come into force after this zxid, where a later connection of its client was
+    /// attached.
     until: Option<Index>,
 }
 
@@ -153,8 +154,8 @@ impl Lists {
         from_newest.last().map(|fact| fact.version)
     }
 
-    /// The lists that can have been in force in a state from `low` up to `high`. `None` if one of them is not
-    /// known for certain.
+    /// The lists that can have been in force in a state from `low` up to `high`. `None` if one of
+    /// them is not known for certain.
     fn between(&self, low: Index, high: Index) -> Option<Vec<&Sent>> {
         let from = self.low(low);
         let known = self.sent.iter().filter_map(|sent| sent.version).max()?;
@@ -202,7 +203,8 @@ impl Permits {
         }
     }
 
-    /// A client has a new connection. Lists that it sent on the old one cannot come into force after that.
+    /// A client has a new connection. Lists that it sent on the old one cannot come into force
+    /// after that.
     pub(super) fn attached(&mut self, client: ClientId, zxid: Index) {
         for lists in self.lists.values_mut() {
             let own = lists.sent.range(of_mark((client, 0)));
@@ -407,7 +409,8 @@ impl Lists {
         }
     }
 
-    /// Checks that a list that can have been in force from `low` up to `high` forbids what was refused.
+    /// Checks that a list that can have been in force from `low` up to `high` forbids what was
+    /// refused.
     fn refused(
         &self,
         place: Target,

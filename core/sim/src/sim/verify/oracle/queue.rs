@@ -1,5 +1,5 @@
-//! Sequential znodes: numbers are unique under their parent and grow in the order of commits, and no znode
-//! comes back or vanishes without a reason.
+//! Sequential znodes: numbers are unique under their parent and grow in the order of commits, and
+//! no znode comes back or vanishes without a reason.
 
 use alloc::format;
 use alloc::string::String;
@@ -160,8 +160,8 @@ impl Queue {
         }
     }
 
-    /// Checks the children at `zxid`: each was created and is not gone, and there is a reason for each that
-    /// is missing.
+    /// Checks the children at `zxid`: each was created and is not gone, and there is a reason for
+    /// each that is missing.
     pub(super) fn listed(
         &mut self,
         names: &[String],

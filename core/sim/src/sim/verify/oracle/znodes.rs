@@ -1,6 +1,6 @@
-//! The changes of the workload's znodes, as replies have shown them, and how long each state is known to have
-//! stood. A reply that rests on a zxid must show the latest change up to that zxid. A lost write, a write
-//! that took effect twice and a stale reply are contradictions to that.
+//! The changes of the workload's znodes, as replies have shown them, and how long each state is
+//! known to have stood. A reply that rests on a zxid must show the latest change up to that zxid. A
+//! lost write, a write that took effect twice and a stale reply are contradictions to that.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -45,8 +45,8 @@ struct History {
     facts: Map<Fact>,
     /// Changes before this zxid are not kept.
     kept_from: Index,
-    /// An acknowledged delete. From the second zxid on, only a znode that was created after the first can
-    /// exist.
+    /// An acknowledged delete. From the second zxid on, only a znode that was created after the
+    /// first can exist.
     deleted: Option<(Index, Index)>,
     /// The number of writes that were sent.
     writes: u64,
@@ -126,7 +126,8 @@ impl Znodes {
         lost(format!("{place:?} holds {what}, which no client wrote"))
     }
 
-    /// The change at `changed` was still the latest one at `zxid`. Returns whether the znode is checked.
+    /// The change at `changed` was still the latest one at `zxid`. Returns whether the znode is
+    /// checked.
     pub(super) fn observe(
         &mut self,
         place: Target,

@@ -1,5 +1,5 @@
-//! Checks each reply to a simulated client against what the client has seen before, and reports it to the
-//! oracle. `watches` and `persistent` check notifications.
+//! Checks each reply to a simulated client against what the client has seen before, and reports it
+//! to the oracle. `watches` and `persistent` check notifications.
 
 use alloc::format;
 

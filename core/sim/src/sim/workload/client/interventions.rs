@@ -1,5 +1,6 @@
-//! What interventions do to a simulated client: send a request, give a command to a recipe, write to a store,
-//! pause or end the process, and break the connection. A paused process keeps here what it was about to do.
+//! What interventions do to a simulated client: send a request, give a command to a recipe, write
+//! to a store, pause or end the process, and break the connection. A paused process keeps here what
+//! it was about to do.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -60,8 +61,8 @@ impl Client {
         self.inputs(context, inputs)
     }
 
-    /// Writes to the store that the lock at this path protects, if the client believes that it holds the
-    /// lock.
+    /// Writes to the store that the lock at this path protects, if the client believes that it
+    /// holds the lock.
     pub(crate) fn store(
         &mut self,
         context: &mut ClientContext<'_>,
@@ -98,8 +99,8 @@ impl Client {
         self.was_frozen = true;
     }
 
-    /// Lets a paused process go on, first with its intentions and then with what has arrived. The opposite of
-    /// `pause`.
+    /// Lets a paused process go on, first with its intentions and then with what has arrived. The
+    /// opposite of `pause`.
     pub(crate) fn resume(&mut self, context: &mut ClientContext<'_>) -> Verdict {
         let inbox = self.paused.take();
         for intent in core::mem::take(&mut self.intends) {

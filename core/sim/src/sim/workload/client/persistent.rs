@@ -1,7 +1,8 @@
-//! The book of a client's persistent watch. It checks that the watch notifies of each change once, in order,
-//! and before the client sees anything newer. What the client reads must follow from its earlier reads and
-//! the notifications since. After a reconnect the core's client registers the watch again with `setWatches`,
-//! and the server replays the missed changes; at times the client asks once more with `addWatch`.
+//! The book of a client's persistent watch. It checks that the watch notifies of each change once,
+//! in order, and before the client sees anything newer. What the client reads must follow from its
+//! earlier reads and the notifications since. After a reconnect the core's client registers the
+//! watch again with `setWatches`, and the server replays the missed changes; at times the client
+//! asks once more with `addWatch`.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -61,19 +62,20 @@ struct Watch {
     asks: usize,
     /// How many of these registrations have a reply.
     answers: usize,
-    /// Whether one of them is a `setWatches`, which reports by the Stat alone if the server knows no more.
+    /// Whether one of them is a `setWatches`, which reports by the Stat alone if the server knows
+    /// no more.
     by_stat: bool,
     /// The zxid after which that `setWatches` asks for changes.
     since: Index,
-    /// Notifications that came before the reply to the registration. A one-shot watch may have caused some of
-    /// them.
+    /// Notifications that came before the reply to the registration. A one-shot watch may have
+    /// caused some of them.
     early: Vec<WatchEvent>,
     /// The state in which the server registered the watch, on this connection.
     set_at: Index,
     /// The watch has notified of all changes up to this zxid.
     heard: Index,
-    /// The zxid of the latest notification, and the notifications beyond `heard`. After a broken connection
-    /// the server repeats those.
+    /// The zxid of the latest notification, and the notifications beyond `heard`. After a broken
+    /// connection the server repeats those.
     last: Index,
     notified: BTreeSet<(Index, EventKind, String)>,
     znodes: LiteMap<String, Known>,
@@ -167,7 +169,8 @@ impl PersistentWatches {
             (Request::AddWatch { .. } | Request::SetWatches(_), result) => match result {
                 Ok(Response::Watching { complete }) => watch.answered(reply.zxid, *complete)?,
                 Ok(Response::WatchesSet { complete }) => watch.answered(reply.zxid, *complete)?,
-                // The connection ends next, and the client restores the watch, also in a new session.
+                // The connection ends next, and the client restores the watch, also in a new
+                // session.
                 Err(Error::SessionExpired | Error::SessionMoved) => return Ok(()),
                 _ => self.watch = None,
             },
@@ -287,11 +290,13 @@ impl Watch {
         Ok(())
     }
 
-    /// The server has registered the watch. `complete` says whether it has reported all changes since then.
+    /// The server has registered the watch. `complete` says whether it has reported all changes
+    /// since then.
     fn answered(&mut self, zxid: Index, complete: bool) -> Verdict {
         self.answers += 1;
         if !complete {
-            // The server reported only the latest changes, so earlier knowledge proves nothing about them.
+            // The server reported only the latest changes, so earlier knowledge proves nothing
+            // about them.
             self.forget();
         }
         if self.answers < self.asks {
@@ -301,7 +306,8 @@ impl Watch {
         self.answers = 0;
         let early = core::mem::take(&mut self.early);
         for (place, event) in early.iter().enumerate() {
-            // A change may be reported by a one-shot watch first, and then once for each registration.
+            // A change may be reported by a one-shot watch first, and then once for each
+            // registration.
             let again = early[place + 1..].iter().filter(|later| *later == event);
             match again.count() {
                 0 if self.asked != Some(Asked::First) => self.notified(event)?,
@@ -386,7 +392,8 @@ impl Watch {
         // Several children may go in one transaction, each with a notification of its own.
         let once = *kind != EventKind::NodeChildrenChanged;
         if !self.notified.insert((*zxid, *kind, path.clone())) && once {
-            // A longer replay may have brought an earlier change of this znode, which the repeat must supersede.
+            // A longer replay may have brought an earlier change of this znode, which the repeat
+            // must supersede.
             let known = self.znodes.get(path);
             return match self.asked {
                 Some(_) if known.is_some_and(|known| known.zxid() < *zxid) => self.follow(event),
@@ -448,7 +455,8 @@ impl Watch {
         Ok(())
     }
 
-    /// Checks that a read shows what the client knew, with the changes that the watch has reported since.
+    /// Checks that a read shows what the client knew, with the changes that the watch has reported
+    /// since.
     fn none_is_missed(&self, read: &Read, result: &Result<Response, Error>) -> Verdict {
         let path = &read.path;
         let missed = |what: String| {
@@ -555,8 +563,8 @@ fn wrong(event: &WatchEvent, what: &str) -> Verdict {
     broken(Property::PersistentWatches, text)
 }
 
-/// Whether the state of a znode is followed. Znodes that not every client may read are left out, and those
-/// that come and go without end.
+/// Whether the state of a znode is followed. Znodes that not every client may read are left out,
+/// and those that come and go without end.
 fn is_followed(path: &str) -> bool {
     let endless = path.starts_with(EXPIRABLES) && path != EXPIRABLES || below_queue(path).is_some();
     is_open_to_all(path) && !endless

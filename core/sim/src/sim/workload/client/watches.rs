@@ -1,5 +1,5 @@
-//! The book of a client's one-shot watches. Each fires at most once, for a change after its registration, and
-//! before the client sees anything newer.
+//! The book of a client's one-shot watches. Each fires at most once, for a change after its
+//! registration, and before the client sees anything newer.
 
 use alloc::format;
 use alloc::string::String;
@@ -42,8 +42,8 @@ impl Watches {
         })
     }
 
-    /// Checks that a read shows nothing newer than the state in which a watch on that path was registered.
-    /// Otherwise the watch has missed a change.
+    /// Checks that a read shows nothing newer than the state in which a watch on that path was
+    /// registered. Otherwise the watch has missed a change.
     pub(super) fn none_is_missed(
         &self,
         read: &Read,
@@ -89,8 +89,8 @@ impl Watches {
         Ok(())
     }
 
-    /// Checks a notification of a one-shot watch. With `stays`, a persistent watch may have caused the
-    /// notification, also for an earlier change.
+    /// Checks a notification of a one-shot watch. With `stays`, a persistent watch may have caused
+    /// the notification, also for an earlier change.
     pub(super) fn fired(&mut self, event: &WatchEvent, stays: bool) -> Verdict {
         let of = |child| self.left.get(&(child, event.path.clone())).copied();
         let (data, child) = (of(false), of(true));
@@ -100,8 +100,8 @@ impl Watches {
             EventKind::NodeChildrenChanged => child,
             EventKind::NodeDeleted => data.or(child),
         };
-        // A watch whose read still waits for its reply is not in the book; the reply comes before the
-        // notification.
+        // A watch whose read still waits for its reply is not in the book; the reply comes before
+        // the notification.
         let text = match watch {
             None if stays => return Ok(()),
             Some(watch) if stays && event.zxid <= watch.left => return Ok(()),

@@ -1,4 +1,5 @@
-//! The commands that describe the ensemble. Members use one address for everything, so it stands for both of ZooKeeper's.
+//! The commands that describe the ensemble. Members use one address for everything, so it stands
+//! for both of ZooKeeper's.
 
 use std::fs;
 use std::path::Path;
@@ -96,7 +97,8 @@ pub(super) fn observers(view: View<'_>) -> Value {
     json!({ "synced_observers": observers.len(), "observers": observers })
 }
 
-/// As in ZooKeeper, both values are -1 without a snapshot, and the time is that of the file, in seconds.
+/// As in ZooKeeper, both values are -1 without a snapshot, and the time is that of the file, in
+/// seconds.
 pub(super) fn last_snapshot(last: Option<LogId>, data: &Path) -> Value {
     let written = last.and_then(|last| {
         let file = data

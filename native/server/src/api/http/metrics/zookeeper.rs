@@ -1,5 +1,5 @@
-//! Metrics under the names that ZooKeeper gives them, so that dashboards and alerts made for it go on working. Times are
-//! in milliseconds, as there.
+//! Metrics under the names that ZooKeeper gives them, so that dashboards and alerts made for it go
+//! on working. Times are in milliseconds, as there.
 
 use super::Metrics;
 use crate::api::zookeeper::Monitor;

@@ -1,7 +1,9 @@
-//! `POST /api/v1/backup` answers with the whole replicated state of one moment: a file for `otterkeeper restore`.
+//! `POST /api/v1/backup` answers with the whole replicated state of one moment: a file for
+//! `otterkeeper restore`.
 //!
-//! It holds everything, also what access control lists hide and the secret behind session passwords. The request
-//! changes nothing, but it is a POST for the same reason as that of an export.
+//! It holds everything, also what access control lists hide and the secret behind session
+//! passwords. The request changes nothing, but it is a POST for the same reason as that of an
+//! export.
 
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};

@@ -1,5 +1,5 @@
-//! `/api/v1/cluster` shows the whole cluster: once as JSON, or again and again to viewers that take server-sent events, as
-//! a browser's `EventSource` does.
+//! `/api/v1/cluster` shows the whole cluster: once as JSON, or again and again to viewers that take
+//! server-sent events, as a browser's `EventSource` does.
 
 use core::convert::Infallible;
 use core::time::Duration;

@@ -1,9 +1,9 @@
-//! `POST /api/v1/export?path=/app` answers with a subtree as of one moment: the lines of a file that
-//! `otterkeeper import` reads.
+//! `POST /api/v1/export?path=/app` answers with a subtree as of one moment: the lines of a file
+//! that `otterkeeper import` reads.
 //!
-//! A clone of the replicated state shares its memory and never changes, so a thread of its own writes the lines
-//! while the node goes on. The request changes nothing, but it is a POST: a browser then names the page that sent
-//! it, and pages of other sites are refused.
+//! A clone of the replicated state shares its memory and never changes, so a thread of its own
+//! writes the lines while the node goes on. The request changes nothing, but it is a POST: a
+//! browser then names the page that sent it, and pages of other sites are refused.
 
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};

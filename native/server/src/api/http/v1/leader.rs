@@ -1,4 +1,5 @@
-//! The leader over HTTP: where it is, and what only it can do: transfer the leadership and raise the feature level.
+//! The leader over HTTP: where it is, and what only it can do: transfer the leadership and raise
+//! the feature level.
 
 use axum::Json;
 use axum::extract::{Extension, State};
@@ -33,8 +34,8 @@ fn leader<'a>(view: &View<'a>) -> Result<&'a Member, Refusal> {
     leader.ok_or_else(|| Refusal::unavailable("no leader is known"))
 }
 
-/// `POST /api/v1/leader` with `{"id": 2}` transfers the leadership. The response comes when the transfer has ended. Only
-/// the leader can do it, so other members name its address.
+/// `POST /api/v1/leader` with `{"id": 2}` transfers the leadership. The response comes when the
+/// transfer has ended. Only the leader can do it, so other members name its address.
 pub(in crate::api::http) async fn transfer(
     state: State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
@@ -46,7 +47,8 @@ pub(in crate::api::http) async fn transfer(
         if !headers.contains_key(header::ORIGIN) {
             return Ok(elsewhere);
         }
-        // A browser lets no page follow a redirection to another server, so this server asks the leader itself.
+        // A browser lets no page follow a redirection to another server, so this server asks the
+        // leader itself.
         on_node(&state.0, async move |site, node| {
             let leader = node.with_view(|view| Ok(leader(&view)?.id))?;
             let done = cluster_report::transfer(&site.peers, leader, id).await;
@@ -78,7 +80,8 @@ pub(in crate::api::http) async fn cancel(
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// `POST /api/v1/feature-level` raises the cluster's feature level to the newest that the leader supports.
+/// `POST /api/v1/feature-level` raises the cluster's feature level to the newest that the leader
+/// supports.
 pub(in crate::api::http) async fn raise_level(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,

@@ -1,5 +1,5 @@
-//! The members over HTTP: the list, and changes of it. This file checks a request against the configuration and the
-//! members that this member knows; the leader decides about the change.
+//! The members over HTTP: the list, and changes of it. This file checks a request against the
+//! configuration and the members that this member knows; the leader decides about the change.
 
 use core::time::Duration;
 use std::collections::BTreeSet;
@@ -30,7 +30,8 @@ use crate::driver::NodeHandle;
 use crate::membership;
 use crate::os::address::host_port_of;
 
-/// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
+/// Time for which a change is tried again if it meets another entry that leaves the roles as they
+/// are.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 const RETRY_EVERY: Duration = Duration::from_millis(50);
 /// A request stops waiting for a change after this many seconds without progress.
@@ -127,8 +128,9 @@ pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Me
     }
 }
 
-/// `PUT /api/v1/members/4` with `{"url": "ws://HOST:PORT"}` adds a voter, or with `"learner": true` a learner. The
-/// response comes when the change is complete: a new voter must catch up with the log first.
+/// `PUT /api/v1/members/4` with `{"url": "ws://HOST:PORT"}` adds a voter, or with `"learner": true`
+/// a learner. The response comes when the change is complete: a new voter must catch up with the
+/// log first.
 pub(in crate::api::http) async fn put(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
@@ -171,7 +173,8 @@ pub(in crate::api::http) async fn promote(
     show(state, Path(id)).await
 }
 
-/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a member.
+/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a
+/// member.
 pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
@@ -207,7 +210,8 @@ fn check<R>(site: &Site, handle: &NodeHandle, ask: impl FnOnce(ChangeCheck<'_>) 
     handle.with_view(|node| ask(ChangeCheck { node, is_connected }))
 }
 
-/// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
+/// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is
+/// complete.
 pub(in crate::api::http) async fn delete(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
@@ -299,8 +303,8 @@ async fn remove_member(
     changed.map_err(Refusal::of_change)
 }
 
-/// Makes a change. It fails if another one comes first, which the operator has not seen; but it is tried again
-/// after the entry with which a cluster begins, and after changes of addresses.
+/// Makes a change. It fails if another one comes first, which the operator has not seen; but it is
+/// tried again after the entry with which a cluster begins, and after changes of addresses.
 async fn change(
     site: &Site,
     node: &NodeHandle,

@@ -1,9 +1,11 @@
-//! `GET /api/v1/flight` answers with what this server's flight recorder has. With `?data` the file has the snapshot on the
-//! disk and the committed entries after it too, so that the page can apply them again. With `?member`
-//! it fetches the recording of another member, which a browser cannot ask itself.
+//! `GET /api/v1/flight` answers with what this server's flight recorder has. With `?data` the file
+//! has the snapshot on the disk and the committed entries after it too, so that the page can apply
+//! them again. With `?member` it fetches the recording of another member, which a browser cannot
+//! ask itself.
 //!
-//! The recording itself shows no data of clients, but which members there are and what each did when, so it is for
-//! administrators. With data it shows what a backup shows, and has the same demands.
+//! The recording itself shows no data of clients, but which members there are and what each did
+//! when, so it is for administrators. With data it shows what a backup shows, and has the same
+//! demands.
 
 use std::path::PathBuf;
 

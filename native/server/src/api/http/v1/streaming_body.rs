@@ -1,4 +1,5 @@
-//! Long answers that a thread makes while the client takes them, so that the node goes on meanwhile.
+//! Long answers that a thread makes while the client takes them, so that the node goes on
+//! meanwhile.
 
 use core::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Methods of [`Connection`] for SASL. No mechanism is negotiated: the client's first token shows which one it uses.
+//! Methods of [`Connection`] for SASL. No mechanism is negotiated: the client's first token shows
+//! which one it uses.
 
 use core::fmt::Display;
 use core::future::Future;

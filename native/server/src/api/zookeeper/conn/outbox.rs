@@ -1,5 +1,5 @@
-//! The half of a connection that the node talks to: it encodes replies and events into one buffer, counts packets,
-//! and knows whether more may be read.
+//! The half of a connection that the node talks to: it encodes replies and events into one buffer,
+//! counts packets, and knows whether more may be read.
 
 use core::cell::RefCell;
 use core::task::Waker;
@@ -57,7 +57,8 @@ pub(super) enum Phase {
     /// The session is not open yet.
     Handshake,
     Open,
-    /// The client has sent a packet after whose reply the connection is closed: nothing more is read.
+    /// The client has sent a packet after whose reply the connection is closed: nothing more is
+    /// read.
     Parting,
     /// Nothing more is sent: once the socket has taken everything, the connection is closed.
     Closing,
@@ -124,7 +125,8 @@ impl Outbox {
         self.answered(before);
     }
 
-    /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to write it.
+    /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to
+    /// write it.
     fn answered(&mut self, from: usize) {
         // The reply to the handshake has no header.
         if self.hides_zxids && self.sent > 0 {

@@ -18,7 +18,8 @@ use crate::telemetry::incidents::Incident;
 
 /// An out-buffer that grew beyond this leaves its connection once it is empty.
 const KEPT_BYTES: usize = 16 << 10;
-/// The server keeps one such buffer of at most this size, and lends it to the connection that reads next.
+/// The server keeps one such buffer of at most this size, and lends it to the connection that reads
+/// next.
 const LENT_BYTES: usize = 256 << 10;
 
 impl Connection {
@@ -72,8 +73,8 @@ impl Connection {
         }
     }
 
-    /// Exchanges an empty out-buffer for the server's large one until the next write, so that long replies need no new
-    /// memory.
+    /// Exchanges an empty out-buffer for the server's large one until the next write, so that long
+    /// replies need no new memory.
     pub(super) fn borrow_buffer(&self) {
         let (mut out, mut lent) = (self.out.borrow_mut(), self.server.lent.borrow_mut());
         if out.buffer.bytes.is_empty() && KEPT_BYTES < lent.capacity() {
@@ -124,7 +125,8 @@ impl Connection {
         }
     }
 
-    /// Ends a connection whose output is all written. After an outage, a client that does not close its end gets a reset.
+    /// Ends a connection whose output is all written. After an outage, a client that does not close
+    /// its end gets a reset.
     pub(super) async fn end_in_order(&mut self) {
         let begun = self.limit.as_ref().filter(|_| self.stage == Stage::Ending);
         let until = begun.map_or_else(

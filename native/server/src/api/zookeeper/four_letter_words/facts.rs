@@ -3,7 +3,8 @@
 /// The facts that the texts show.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
-    /// `leader`, `follower`, `observer`, `standalone` or `read-only`; `None` while there is no leader.
+    /// `leader`, `follower`, `observer`, `standalone` or `read-only`; `None` while there is no
+    /// leader.
     pub mode: Option<&'static str>,
     /// Applied index of this server.
     pub zxid: u64,
@@ -17,7 +18,8 @@ pub struct Facts {
     pub ephemerals: u64,
     /// Number of open sessions in the cluster.
     pub sessions: u64,
-    /// On a leader: how many other members answer it, and how many followers among them get its entries.
+    /// On a leader: how many other members answer it, and how many followers among them get its
+    /// entries.
     pub learners: Option<(u64, u64)>,
     /// Number of voting members.
     pub quorum_size: u64,
@@ -43,7 +45,8 @@ pub struct Facts {
     pub votes: bool,
     /// Open sessions, for `dump`.
     pub listed: Vec<Session>,
-    /// Sessions with watches on this server and the paths that they watch, for `wchc`, `wchp` and `wchs`.
+    /// Sessions with watches on this server and the paths that they watch, for `wchc`, `wchp` and
+    /// `wchs`.
     pub watched: Vec<(u64, Vec<String>)>,
     /// Digest of the replicated state, for `hash`.
     pub digest: u64,

@@ -1,5 +1,5 @@
-//! The four-letter words that list sessions, ephemeral znodes, watches, connections and settings. Their texts
-//! equal ZooKeeper's exactly.
+//! The four-letter words that list sessions, ephemeral znodes, watches, connections and settings.
+//! Their texts equal ZooKeeper's exactly.
 
 use core::fmt::{self, Write};
 use core::time::Duration;

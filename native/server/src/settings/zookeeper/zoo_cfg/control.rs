@@ -1,5 +1,5 @@
-//! What `zkServer.sh` itself reads from ZooKeeper's files. Nothing is refused here, so that a server can still be stopped
-//! after a bad edit.
+//! What `zkServer.sh` itself reads from ZooKeeper's files. Nothing is refused here, so that a
+//! server can still be stopped after a bad edit.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -15,7 +15,8 @@ pub struct Surroundings<'a> {
     pub given: &'a dyn Fn(&str) -> Option<String>,
 }
 
-/// A key of ZooKeeper with its value. Messages name the key and its origin, but not the value, which may be a secret.
+/// A key of ZooKeeper with its value. Messages name the key and its origin, but not the value,
+/// which may be a secret.
 #[derive(Clone)]
 pub(super) struct Entry {
     pub(super) key: String,

@@ -1,4 +1,5 @@
-//! The variables from which the official and the Bitnami container image of ZooKeeper write their `zoo.cfg`.
+//! The variables from which the official and the Bitnami container image of ZooKeeper write their
+//! `zoo.cfg`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -64,7 +65,8 @@ pub(super) fn is_configured(draft: &Draft) -> bool {
     names.any(|name| draft.variable(name).is_some())
 }
 
-/// Adds the keys that the image would write. A variable that neither image has is judged as an unknown key.
+/// Adds the keys that the image would write. A variable that neither image has is judged as an
+/// unknown key.
 pub(super) fn add_variables(draft: &mut Draft) -> anyhow::Result<()> {
     let mut variables = read_variables(draft)?;
     let servers = variables.remove("ZOO_SERVERS");

@@ -1,4 +1,5 @@
-//! The server's logins in a JAAS file: a keytab, or users for DIGEST-MD5 as in `Server { MODULE required user_NAME="PASSWORD"; };`.
+//! The server's logins in a JAAS file: a keytab, or users for DIGEST-MD5 as in
+//! `Server { MODULE required user_NAME="PASSWORD"; };`.
 
 use std::path::Path;
 

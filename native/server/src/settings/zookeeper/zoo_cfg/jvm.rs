@@ -16,7 +16,8 @@ const UNPREFIXED: [&str; 8] = [
     "sun.security.jgss.",
     "com.sun.net.ssl.checkRevocation",
 ];
-/// How the keys begin that ZooKeeper reads from its file only. As properties they must not open or permit anything.
+/// How the keys begin that ZooKeeper reads from its file only. As properties they must not open or
+/// permit anything.
 const FILE_ONLY: [&str; 16] = [
     "dataDir",
     "dataLogDir",

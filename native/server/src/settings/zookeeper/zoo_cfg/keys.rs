@@ -1,4 +1,5 @@
-//! Every key that the server of ZooKeeper 3.9 reads from `zoo.cfg` or from a system property, and what becomes of it.
+//! Every key that the server of ZooKeeper 3.9 reads from `zoo.cfg` or from a system property, and
+//! what becomes of it.
 
 use self::Verdict::{Differs, Harmless, Refused, Translated};
 use self::When::{Always, NotGiven, Off, On, Unless};
@@ -26,7 +27,8 @@ enum When {
     NotGiven(&'static str),
 }
 
-/// Keys with blanks between them, and their verdict. The first match counts, and a star stands for any ending.
+/// Keys with blanks between them, and their verdict. The first match counts, and a star stands for
+/// any ending.
 const KEYS: &[(&str, Verdict)] = &[
     (
         "dataDir dynamicConfigFile server.* standaloneEnabled quorumListenOnAllIPs reconfigEnabled \

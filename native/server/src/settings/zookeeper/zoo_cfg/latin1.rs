@@ -19,7 +19,8 @@ pub(super) fn read(path: &Path) -> anyhow::Result<String> {
     }
 }
 
-/// `None` only if nothing has this name. A file that cannot be read is an error, and so is a broken link.
+/// `None` only if nothing has this name. A file that cannot be read is an error, and so is a broken
+/// link.
 pub(super) fn read_if_present(path: &Path) -> anyhow::Result<Option<String>> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

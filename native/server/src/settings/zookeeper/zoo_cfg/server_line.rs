@@ -55,7 +55,8 @@ impl ServerLine {
         format!("{}:{}", self.host, self.port)
     }
 
-    /// The host that stands for all addresses of this server. Java's wildcard covers IPv6, but 0.0.0.0 does not.
+    /// The host that stands for all addresses of this server. Java's wildcard covers IPv6, but
+    /// 0.0.0.0 does not.
     pub(super) fn wildcard(&self) -> &'static str {
         if self.host.starts_with('[') {
             "[::]"

@@ -37,7 +37,8 @@ impl Shell {
         }
     }
 
-    /// Follows the assignments of a script. One that depends on a condition makes its variable unknown.
+    /// Follows the assignments of a script. One that depends on a condition makes its variable
+    /// unknown.
     ///
     /// # Errors
     /// The line of a command that cannot be parsed, or that could set any variable.

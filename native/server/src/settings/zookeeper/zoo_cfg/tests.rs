@@ -82,7 +82,8 @@ impl Case {
         ))
     }
 
-    /// Checks that the settings are valid, and have these values as `NAME=A,B`. An empty value means none.
+    /// Checks that the settings are valid, and have these values as `NAME=A,B`. An empty value
+    /// means none.
     #[track_caller]
     fn gives(self, expected: &str) -> Self {
         let (settings, _) = self.run(ZooCfg::read).unwrap();

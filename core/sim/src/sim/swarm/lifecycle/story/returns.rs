@@ -145,7 +145,8 @@ impl World {
     }
 }
 
-// Scripts drive nodes only. Handshakes and the mark belong to the lifecycle, which only a life runs.
+// Scripts drive nodes only. Handshakes and the mark belong to the lifecycle, which only a life
+// runs.
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,5 +1,5 @@
-//! Judges random histories in windows and as a whole: both judgements agree. Clients of a small model of the
-//! service make the histories, and most of them are changed in one place.
+//! Judges random histories in windows and as a whole: both judgements agree. Clients of a small
+//! model of the service make the histories, and most of them are changed in one place.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -303,8 +303,8 @@ impl Course {
             moments: vec![Time(1)],
         };
         let mut service = Service::default();
-        // For each client the call that it waits for, with the reply once there is one; and writes that take
-        // effect without a client that waits.
+        // For each client the call that it waits for, with the reply once there is one; and writes
+        // that take effect without a client that waits.
         let mut open: Vec<Option<Option<Result<Response, Error>>>> =
             (0..count).map(|_| None).collect();
         let mut strays: Vec<Request> = Vec::new();
@@ -597,15 +597,16 @@ fn shown(path: &str, data: &str, version: i32) -> (Request, Result<Response, Err
     (Request::Latest(read), Ok(Response::Data { data, stat }))
 }
 
-/// A tree that is too hard to search leaves the others as they are, and is followed again after a quiet
-/// moment.
+/// A tree that is too hard to search leaves the others as they are, and is followed again after a
+/// quiet moment.
 #[test]
 fn what_is_too_hard_is_left_out_alone_and_taken_up_again() {
     let mut hard = Vec::new();
     let at = |from, to, (request, result)| (from, to, request, result);
     hard.push(at(1, 2, made("/a", "0")));
     hard.push(at(1, 2, made("/b", "0")));
-    // These replies tell no version. Only all orders together show that two writes cannot both be the last.
+    // These replies tell no version. Only all orders together show that two writes cannot both be
+    // the last.
     for number in 1..=16 {
         hard.push((10, 20, blind_set("/a", number), Ok(Response::Checked)));
     }

@@ -121,7 +121,8 @@ fn enforce_schemes(draft: &mut Draft) {
     }
 }
 
-/// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
+/// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also
+/// takes administration.
 pub(in crate::settings::zookeeper::zoo_cfg) fn guard_administration(
     draft: &mut Draft,
     cause: &Entry,

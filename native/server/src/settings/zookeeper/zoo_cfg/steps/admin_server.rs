@@ -3,7 +3,8 @@
 use crate::os::address::is_any;
 use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 
-/// Sets `open-commands`, unless that would answer someone whom the AdminServer would not. The keys stay for later steps.
+/// Sets `open-commands`, unless that would answer someone whom the AdminServer would not. The keys
+/// stay for later steps.
 pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
     let keys = draft.take_all(|key| key.starts_with("admin."));
     // A lone server's HTTP port stays on loopback.

@@ -1,4 +1,5 @@
-//! Timeouts, limits and four-letter words, with ZooKeeper's defaults where they differ from this server's.
+//! Timeouts, limits and four-letter words, with ZooKeeper's defaults where they differ from this
+//! server's.
 
 use crate::settings::setting::Value;
 use crate::settings::table::SETTINGS;

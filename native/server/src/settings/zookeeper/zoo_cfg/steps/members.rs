@@ -204,8 +204,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, ense
     }
 }
 
-/// Like ZooKeeper, shows clients the address after the semicolon, but never `clientPort`: clients that follow
-/// `/zookeeper/config` would leave the addresses that work for them.
+/// Like ZooKeeper, shows clients the address after the semicolon, but never `clientPort`: clients
+/// that follow `/zookeeper/config` would leave the addresses that work for them.
 fn publish_client_address(draft: &mut Draft, line: &ServerLine) {
     let Some(port) = line.client_port else { return };
     let listens_there = match draft.given("zk-listen") {

@@ -64,7 +64,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
     }
 }
 
-/// The member port also serves data, so it turns away other machines unless they can reach a client port too.
+/// The member port also serves data, so it turns away other machines unless they can reach a client
+/// port too.
 fn confine_clients(draft: &mut Draft) {
     let listen = draft.value("listen").unwrap_or_default();
     let mut ports = ["zk-listen", "zk-tls-listen"]

@@ -65,7 +65,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
     } else if clients.tls.is_none() {
         draft.set("tls-client-auth", "need");
     }
-    // The certificate for clients need not be one that members trust. This would switch off a guard of the operator's.
+    // The certificate for clients need not be one that members trust. This would switch off a guard
+    // of the operator's.
     let is_guarded = draft.is_given("member-secret") || draft.is_given("member-ca");
     if is_distributed && members.is_none() && !is_guarded {
         draft.push("allow-plain", "members");
@@ -155,7 +156,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn take_store(
         let why = "must be PEM, PKCS12 or JKS: convert the store with `keytool -importkeystore`";
         draft.refuse(form.as_ref().unwrap_or(&location), why);
     }
-    // Secrets are trimmed, so the blank only keeps a password that begins with @ from being taken for a file.
+    // Secrets are trimmed, so the blank only keeps a password that begins with @ from being taken
+    // for a file.
     let password = password.map(|entry| format!(" {}", entry.value));
     Some(Store {
         location: location.value,
