@@ -32,3 +32,45 @@ pub fn check_length(
         LengthCheck::TooLong(limit)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::rc::Rc;
+
+    use super::LengthCheck::{Allowed, TooLong, Undecided};
+    use super::*;
+    use crate::flow::Limits;
+
+    #[test]
+    fn a_long_request_is_received_only_after_a_login() {
+        let limit = Limits::default().before_login;
+        // Requests so far, their replies, and the verdict on a long request without a login.
+        let histories = [
+            (0, 0, TooLong(limit)),
+            (1, 0, Undecided),
+            (1, 1, TooLong(limit)),
+            (3, 1, Undecided),
+            (3, 2, Undecided),
+            (3, 3, TooLong(limit)),
+        ];
+        for (asked, answered, without_login) in histories {
+            let mut window = Window::new(Limits::default(), &Rc::default());
+            (0..asked).for_each(|_| window.ask(20, None));
+            (0..answered).for_each(|_| window.answer(20));
+            for (length, is_admitted, expected) in [
+                (0, false, Allowed),
+                (limit, false, Allowed),
+                (limit, true, Allowed),
+                (limit + 1, false, without_login),
+                (limit + 1, true, Allowed),
+                (usize::MAX, false, without_login),
+            ] {
+                let check = check_length(length, &window, || is_admitted);
+                assert_eq!(
+                    check, expected,
+                    "{length} B after {answered} of {asked} replies"
+                );
+            }
+        }
+    }
+}
