@@ -29,6 +29,29 @@ pub fn wait_until<T: Debug>(
     }
 }
 
+/// Like [`wait_until`], but the time starts again whenever the result changes.
+///
+/// # Panics
+/// If it stays the same for [`WAIT_TIMEOUT`], or does not satisfy `holds` after four times that.
+#[track_caller]
+pub fn wait_while_changing<T: Debug + PartialEq>(
+    what: &str,
+    mut look: impl FnMut() -> T,
+    holds: impl Fn(&T) -> bool,
+) -> T {
+    let started = Instant::now();
+    let (mut seen, mut changed) = (look(), started);
+    while !holds(&seen) {
+        let waited = changed.elapsed().max(started.elapsed() / 4);
+        std::thread::sleep(pause(waited, what, &seen));
+        let next = look();
+        if next != seen {
+            (seen, changed) = (next, Instant::now());
+        }
+    }
+    seen
+}
+
 /// The pause before the next poll; panics when the time is up.
 #[track_caller]
 pub fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {

@@ -12,7 +12,9 @@ use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
 use otterkeeper_core::sim::{EventDetail, SimEvent};
 use otterkeeper_sim::cluster_view::{ClusterView, leader};
 use otterkeeper_sim::playback::recording::Recording;
-use otterkeeper_tests::process::{Cluster, Process, binary, otterkeeper, temp_folder, wait_until};
+use otterkeeper_tests::process::{
+    Cluster, Process, binary, metric, otterkeeper, temp_folder, wait_while_changing,
+};
 
 /// Records of usual messages that a test reads.
 const MOST: usize = 2_000_000;
@@ -148,7 +150,8 @@ fn a_log_applied_again_comes_to_the_digests_of_the_members() {
     let load = load(&cluster);
     let snapshots = cluster.data(0).join("snapshots");
     let count = || fs::read_dir(&snapshots).map_or(0, Iterator::count);
-    wait_until("there is a snapshot", count, |count| 0 < *count);
+    let progress = || (count(), metric(&server, "applied_index"));
+    wait_while_changing("there is a snapshot", progress, |(count, _)| *count > 0);
     let create = ["create", "/secret", PAYLOAD, "--server", &server];
     let created = otterkeeper(&create);
     assert!(created.status.success(), "{created:?}");
@@ -165,12 +168,13 @@ fn a_log_applied_again_comes_to_the_digests_of_the_members() {
             has(&bytes, PAYLOAD),
             data.snapshot.is_some(),
             replayed.equal,
+            replayed.applied,
         );
         saved = Some((recording, data));
         found
     };
     let what = "a recording has the payload, a snapshot and digests to compare";
-    wait_until(what, replay, |found| matches!(found, (true, true, 1..)));
+    wait_while_changing(what, replay, |found| matches!(found, (true, true, 1.., _)));
     drop(load);
     let (recording, data) = saved.expect("one was saved");
     // Another digest would have been noticed.

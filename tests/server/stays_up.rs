@@ -10,7 +10,7 @@ use std::thread::sleep;
 
 use otterkeeper_tests::process::{
     Cluster, Signal, WAIT_TIMEOUT, binary, hello, http, limit_files, metric, otterkeeper, signal,
-    skip, skip_unless_linux, temp_folder, wait_for_success, wait_until, word,
+    skip, skip_unless_linux, temp_folder, wait_for_success, wait_until, wait_while_changing, word,
 };
 use rustix::io::ioctl_fionbio;
 use rustix::process::{Resource, getrlimit, setrlimit};
@@ -128,7 +128,7 @@ fn a_thousand_clients_take_nothing_from_members_and_monitoring() {
             .map(|name| metric(&http_port, name).expect("monitoring gets through"))
     };
     let is_all = |[served, refused]: &[u64; 2]| 1_000 <= served + refused;
-    let [served, _] = wait_until("each client is served or turned away", counts, is_all);
+    let [served, _] = wait_while_changing("each client is served or turned away", counts, is_all);
     assert!((700..850).contains(&served), "{served}");
     assert_eq!(http(&http_port, "GET", "/healthz").unwrap().0, 200);
     assert_eq!(word(&zk, "ruok"), "imok");

@@ -14,7 +14,7 @@ pub use otterkeeper_rig::member::Member;
 pub use otterkeeper_rig::ports::{free_address, free_ports, lock_fixed_ports, readdress};
 pub use otterkeeper_rig::server::{serve, word};
 use otterkeeper_rig::wait::pause;
-pub use otterkeeper_rig::wait::{WAIT_TIMEOUT, wait_until};
+pub use otterkeeper_rig::wait::{WAIT_TIMEOUT, wait_until, wait_while_changing};
 use tempfile::TempDir;
 
 pub use self::cluster::{Cluster, credentials};
