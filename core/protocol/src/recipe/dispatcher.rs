@@ -8,6 +8,10 @@
 //! `taken`, whose name is unique. A verdict deletes it in the same transaction, and so fails if it
 //! has been deleted with the queue, or by the next claim. Other libraries ignore receipts, but
 //! leave their claims at version 0. So ours get version 1, which a verdict checks too.
+//!
+//! One race remains. A verdict that is already in flight can end the next worker's claim if that
+//! worker may not write to its claim, or if it had sent the claim before the first worker took the
+//! job and its watch lost events meanwhile. It then learns that it has lost the job.
 
 mod claims;
 mod listing;
