@@ -399,7 +399,7 @@ impl NodeConfig {
     // See docs/design-rules.md#planted-bugs.
     #[must_use]
     #[inline]
-    pub fn has(&self, bug: Flaw) -> bool {
+    pub fn has_planted_bug(&self, bug: Flaw) -> bool {
         bug.is(self.planted) || bug.is(self.planted_later)
     }
 }

@@ -199,7 +199,7 @@ impl Node {
         )
         .map_err(BootError)?;
         // The state is the snapshot's, so every entry after it is applied again.
-        if config.has(Flaw::AppliedFromCommit)
+        if config.has_planted_bug(Flaw::AppliedFromCommit)
             && let Some(entry) = raft.entry(raft.commit())
         {
             (applied, stamp) = (entry.id, entry.stamp);
@@ -577,7 +577,7 @@ impl Node {
                 Effect::Installed { meta } => {
                     if self.snapshots.install(&meta, replica) {
                         // The clients' watches may have missed changes.
-                        if !replica.config.has(Flaw::ClientsOutliveInstall) {
+                        if !replica.config.has_planted_bug(Flaw::ClientsOutliveInstall) {
                             self.clients
                                 .close_all(CloseCause::SnapshotInstalled, replica);
                         }
@@ -621,7 +621,10 @@ impl Node {
         let replica = &mut self.replica;
         // Every session gets its full timeout, so that none expires because of an election. Marks
         // shorten it once the entries of earlier leaders are applied.
-        if !replica.config.has(Flaw::DeadlinesOutliveLeadership) {
+        if !replica
+            .config
+            .has_planted_bug(Flaw::DeadlinesOutliveLeadership)
+        {
             let sessions = replica.machine.sessions();
             replica.deadlines.reset_all(replica.now, sessions);
         }

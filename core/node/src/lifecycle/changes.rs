@@ -54,7 +54,10 @@ impl ChangeCheck<'_> {
         let tree = self.node.machine().tree().counted_bytes();
         let limit = self.node.verdicts().tree_limit;
         let lowers = |share| limit.is_none_or(|limit| share < limit.bytes);
-        let is_exempt = self.node.settings().has(Flaw::SmallVoterAdmitted);
+        let is_exempt = self
+            .node
+            .settings()
+            .has_planted_bug(Flaw::SmallVoterAdmitted);
         match share {
             Some(share) if share <= tree && lowers(share) && !is_exempt => Err(format!(
                 "the memory budget of member {id} allows a tree of {} MiB, but the tree has {} MiB, \
@@ -118,7 +121,8 @@ impl ChangeCheck<'_> {
     /// The members after both the pending change and this one, if this one can amend it.
     fn with_pending(&self, change: &Change) -> Option<Configuration> {
         let machine = self.node.machine();
-        if machine.blocks_additions() || self.node.settings().has(Flaw::RemovalDeferred) {
+        if machine.blocks_additions() || self.node.settings().has_planted_bug(Flaw::RemovalDeferred)
+        {
             return None;
         }
         machine.members().pending()?.target.changed(change).ok()

@@ -79,7 +79,7 @@ impl PendingAdmin {
     /// Ends the requests that were not applied before their leader was lost. This must precede
     /// `Clients::flush`, which would send them to the next one.
     pub(super) fn drop_orphans(&mut self, clients: &mut Clients, replica: &mut Replica) {
-        if replica.config.has(Flaw::RequestOutlivesLeader) {
+        if replica.config.has_planted_bug(Flaw::RequestOutlivesLeader) {
             return;
         }
         for ticket in clients.drop_orphans(replica) {
@@ -92,7 +92,7 @@ impl PendingAdmin {
 
     /// Ends a request that nobody waits for, unless it has been applied or is a mirror's.
     pub(super) fn caller_gone(&mut self, tag: u64, clients: &mut Clients, replica: &mut Replica) {
-        if replica.config.has(Flaw::RequestOutlivesCaller) {
+        if replica.config.has_planted_bug(Flaw::RequestOutlivesCaller) {
             return;
         }
         self.changes.retain(|&ticket, &waiting| {

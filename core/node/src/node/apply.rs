@@ -109,7 +109,7 @@ impl Node {
             self.consistency_check.applied(index, &mut self.replica);
             in_a_row += 1;
             let replica = &mut self.replica;
-            if replica.config.has(Flaw::PageSkips)
+            if replica.config.has_planted_bug(Flaw::PageSkips)
                 && in_a_row >= 4
                 && let Some(Entry { id, stamp, .. }) = replica.raft.entry(replica.raft.applicable())
             {
@@ -173,7 +173,7 @@ impl Node {
         if let LogCommand::RaiseLevel { level } = *command {
             return replica.machine.raise_level(level);
         }
-        if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
+        if replica.config.has_planted_bug(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
             return;
         }
         if let LogCommand::Write {
@@ -183,10 +183,11 @@ impl Node {
             ..
         } = command
         {
-            if replica.config.has(Flaw::WritesRunAgain) {
+            if replica.config.has_planted_bug(Flaw::WritesRunAgain) {
                 replica.machine.sessions.expect_number(*session, *number);
             }
-            if replica.config.has(Flaw::RepeatsRunAgain) && matches!(request, WriteRequest::Once(_))
+            if replica.config.has_planted_bug(Flaw::RepeatsRunAgain)
+                && matches!(request, WriteRequest::Once(_))
             {
                 replica.machine.sessions.forget_answers(*session);
             }
@@ -221,11 +222,11 @@ impl Node {
     /// Applies the most frequent kind of command. It was the last that the replica read.
     fn apply_znode_write(&mut self, index: Index, write: &ZnodeWrite<'_>) {
         let replica = &mut self.replica;
-        if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
+        if replica.config.has_planted_bug(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
             return;
         }
         let (session, number) = (write.session, write.number);
-        if replica.config.has(Flaw::WritesRunAgain) {
+        if replica.config.has_planted_bug(Flaw::WritesRunAgain) {
             replica.machine.sessions.expect_number(session, number);
         }
         let Some(author) = replica.known_identities.last() else {

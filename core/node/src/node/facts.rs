@@ -95,8 +95,11 @@ impl Node {
 
     pub(super) fn take_damage(&mut self, damage: Damage) {
         self.facts.damage = damage;
-        self.replica.has_lost_directory =
-            damage.directory && !self.replica.config.has(Flaw::WritesWithoutDirectory);
+        self.replica.has_lost_directory = damage.directory
+            && !self
+                .replica
+                .config
+                .has_planted_bug(Flaw::WritesWithoutDirectory);
         if damage.data && !damage.directory {
             self.snapshots.repair(self.replica.raft.last().index);
         }
@@ -105,7 +108,10 @@ impl Node {
     /// Disconnects the clients in the very step in which a snapshot has failed its digest.
     pub(super) fn follow_digest(&mut self) {
         let is_corrupt = self.snapshots.health.mismatch.is_some()
-            && !self.replica.config.has(Flaw::CorruptMemoryServes);
+            && !self
+                .replica
+                .config
+                .has_planted_bug(Flaw::CorruptMemoryServes);
         if is_corrupt != self.replica.is_corrupt {
             self.replica.is_corrupt = is_corrupt;
             self.clients.close_during_outage(&mut self.replica);

@@ -55,7 +55,7 @@ impl Node {
             NodeInput::Touched { conns } => self.clients.touched(&conns),
             NodeInput::Written(id) => {
                 // A slow write extends no session: keepalives arrive while the disk is busy.
-                if replica.config.has(Flaw::SlowDiskForgiven)
+                if replica.config.has_planted_bug(Flaw::SlowDiskForgiven)
                     && let Some(since) = replica.raft.writing_since()
                     && replica.now.since(since) > Span::from_ms(500)
                 {

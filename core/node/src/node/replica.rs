@@ -93,7 +93,7 @@ impl Replica {
         let last = self.applied;
         // A later configuration may still be truncated (paper, section 7).
         let mut configuration = self.raft.configuration_at(last.index);
-        if self.config.has(Flaw::SnapshotOfNewestMembers) {
+        if self.config.has_planted_bug(Flaw::SnapshotOfNewestMembers) {
             configuration = self.raft.configuration();
         }
         let meta = SnapshotMeta {
@@ -120,7 +120,7 @@ impl Replica {
     /// Whether the state is old data, whose feature level a leader must raise.
     // See docs/design-rules.md#feature-levels.
     pub(super) fn awaits_oldest_level(&self) -> bool {
-        self.is_below(OLDEST_LEVEL) && !self.config.has(Flaw::OldLevelKept)
+        self.is_below(OLDEST_LEVEL) && !self.config.has_planted_bug(Flaw::OldLevelKept)
     }
 
     /// Whether a leader of the previous release would expire sessions without regard to leases.

@@ -300,7 +300,7 @@ impl Snapshots {
         };
         note(frozen.meta.last.index, SnapshotStage::Taken, replica);
         // The log is cut only once the snapshot that replaces it is durable (paper, section 7).
-        if replica.config.has(Flaw::LogCutBeforeSnapshot) {
+        if replica.config.has_planted_bug(Flaw::LogCutBeforeSnapshot) {
             self.cut_log(frozen.meta.clone(), replica);
         }
         self.taking = Some(Taking {
@@ -581,7 +581,10 @@ impl Snapshots {
         let (machine, old) = rebuild.into_machine();
         self.retired.push(old);
         replica.machine = machine.clone();
-        if replica.config.has(Flaw::SnapshotForgetsIncarnations) {
+        if replica
+            .config
+            .has_planted_bug(Flaw::SnapshotForgetsIncarnations)
+        {
             replica.machine.sessions.forget_incarnations();
         }
         replica.applied = meta.last;

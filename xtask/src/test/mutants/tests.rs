@@ -92,7 +92,7 @@ fn the_copy_loses_leftover_mutants_and_deleted_files() {
 
 #[test]
 fn only_the_conditions_of_planted_bugs_are_left_out() {
-    let source = "if !config.has(Flaw::Some) {\n    a < b";
+    let source = "if !config.has_planted_bug(Flaw::Some) {\n    a < b";
     let is_left_out = |genre: &str, line: u32| {
         let mutant = json!({ "genre": genre, "span": { "start": { "line": line } } });
         tool::is_in_planted_bug(&mutant, source)

@@ -314,7 +314,7 @@ fn leadership(replica: &Replica) -> Option<(Term, NodeId)> {
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;
     let share = replica.config.uncommitted_bytes / members;
-    if !replica.config.has(Flaw::NoWriteWindow) {
+    if !replica.config.has_planted_bug(Flaw::NoWriteWindow) {
         share.min(replica.config.inflight_bytes)
     } else {
         u64::MAX

@@ -145,7 +145,7 @@ impl Keepalive {
 
     /// A report may have to wait until a dead leader is noticed, and then for the election.
     fn unconfirmed_at(&self, grace: Span, replica: &Replica) -> Time {
-        if replica.config.has(Flaw::ServesWithoutLease) {
+        if replica.config.has_planted_bug(Flaw::ServesWithoutLease) {
             return Time::NEVER;
         }
         let since = self.open.as_ref().map_or(Time::NEVER, |open| open.since);

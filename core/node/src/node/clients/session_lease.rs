@@ -85,7 +85,7 @@ impl Lease {
     /// The client gives up two thirds of the timeout after the last thing it hears, and the leader
     /// waits four thirds. Half the timeout leaves a sixth for clock drift and delivery.
     pub(super) fn begin(&mut self, since: Time, timeout_ms: u32, config: &NodeConfig) {
-        if config.has(Flaw::ServesWithoutLease) {
+        if config.has_planted_bug(Flaw::ServesWithoutLease) {
             return;
         }
         self.until = since + Span(Span::from_ms(timeout_ms.into()).0 / 2);

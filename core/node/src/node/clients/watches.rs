@@ -326,7 +326,7 @@ impl Clients {
         let persistent = had.persistent.iter().map(|path| (Persistent, path));
         let recursive = had.recursive.iter().map(|path| (Recursive, path));
         if persistent.len() + recursive.len() == 0
-            || replica.config.has(Flaw::PersistentWatchesLost)
+            || replica.config.has_planted_bug(Flaw::PersistentWatchesLost)
         {
             return true;
         }
@@ -338,7 +338,7 @@ impl Clients {
             .conns
             .get(&conn)
             .is_none_or(|client| client.is_zookeeper);
-        if is_zookeeper && !replica.config.has(Flaw::ReplaysFromClientZxid) {
+        if is_zookeeper && !replica.config.has_planted_bug(Flaw::ReplaysFromClientZxid) {
             return false;
         }
         // A client with very many watches restores them by several requests. Each replays the

@@ -60,7 +60,7 @@ impl View<'_> {
             Some(old) if old.replica == applicant.replica => return Err(Objection::Member),
             Some(old) => {
                 let is_silent = raft.silence_of(old.id).is_some_and(|span| silence <= span);
-                if !is_silent && !self.settings().has(Flaw::ReplacesLiveMember) {
+                if !is_silent && !self.settings().has_planted_bug(Flaw::ReplacesLiveMember) {
                     return Err(Objection::NotSilent);
                 }
                 old.role
@@ -69,7 +69,7 @@ impl View<'_> {
                 return Err(Objection::Busy);
             }
             None if members.was_removed(applicant.id)
-                && !self.settings().has(Flaw::RemovalForgotten) =>
+                && !self.settings().has_planted_bug(Flaw::RemovalForgotten) =>
             {
                 return Err(Objection::Removed);
             }

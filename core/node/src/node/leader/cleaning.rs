@@ -115,7 +115,7 @@ impl Cleaning {
         };
         let from = self.round.as_ref().map(|round| round.from.clone());
         let mut limits = (SLICE, replica.own_bytes());
-        if replica.config.has(Flaw::CleanUpUnbounded) {
+        if replica.config.has_planted_bug(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
         // After an outage, a znode has its time to live again, up to the interval of the checks.
@@ -145,7 +145,7 @@ impl Cleaning {
             self.containers_due = replica.now + replica.config.container_check;
         }
         self.due = match &self.round {
-            _ if found && replica.config.has(Flaw::CleansOnce) => Time::NEVER,
+            _ if found && replica.config.has_planted_bug(Flaw::CleansOnce) => Time::NEVER,
             None => replica.now + TTL_PAUSE.min(replica.config.container_check),
             Some(round) if found || round.is_outrun(replica) => replica.now,
             Some(_) => replica.now + PAUSE,
@@ -155,7 +155,7 @@ impl Cleaning {
 
 /// The leader's clock decides, because the log's timestamps may run ahead of it.
 fn date(replica: &Replica) -> Time {
-    if replica.config.has(Flaw::EndsByAnotherClock) {
+    if replica.config.has_planted_bug(Flaw::EndsByAnotherClock) {
         replica.raft.date() + Span::from_ms(1_000)
     } else {
         replica.raft.date()

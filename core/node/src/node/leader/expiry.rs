@@ -67,7 +67,7 @@ impl Expiry {
             replica.note(Note::SessionExpiring { session: *session });
         }
         // Like every change of the state, an expiry goes through the log.
-        if replica.config.has(Flaw::ExpiresBesideTheLog) {
+        if replica.config.has_planted_bug(Flaw::ExpiresBesideTheLog) {
             return Some(replica.expire(&sessions));
         }
         self.confirming = Some((replica.raft.begin_round(replica.now), due));

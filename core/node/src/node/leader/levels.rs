@@ -158,7 +158,7 @@ impl Raising {
 
     /// The members, learners included, that have not confirmed the level.
     fn missing(&self, replica: &Replica) -> Vec<NodeId> {
-        if replica.config.has(Flaw::RaisesLevelUnasked) {
+        if replica.config.has_planted_bug(Flaw::RaisesLevelUnasked) {
             return Vec::new();
         }
         let members = replica.raft.configuration().members().iter();

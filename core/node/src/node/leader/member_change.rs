@@ -119,7 +119,7 @@ impl Members {
         if replica.applied.index < replica.raft.configuration_index() {
             return; // Applying the last step can change the target.
         }
-        let defers = replica.config.has(Flaw::RemovalDeferred);
+        let defers = replica.config.has_planted_bug(Flaw::RemovalDeferred);
         if !defers && let Some(step) = self.requested_removal(replica) {
             // If this fails, the next step tries again.
             let _ = replica.raft.reconfigure(step, effects);
@@ -154,7 +154,9 @@ impl Members {
                     let progress = snapshots
                         .progress_of(learner, replica)
                         .map(CopyProgress::position);
-                    if progress != self.progress && !replica.config.has(Flaw::ChangeHasDeadline) {
+                    if progress != self.progress
+                        && !replica.config.has_planted_bug(Flaw::ChangeHasDeadline)
+                    {
                         self.begun = pending.map(|at| (at, replica.now));
                     }
                     self.progress = progress;
@@ -181,8 +183,8 @@ impl Members {
     /// Gives up a change whose next step cannot be taken, once its time is over.
     fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
         // A client cannot cancel its change, and its session waits for the reply.
-        let expires =
-            replica.machine.blocks_additions() || replica.config.has(Flaw::ChangeHasDeadline);
+        let expires = replica.machine.blocks_additions()
+            || replica.config.has_planted_bug(Flaw::ChangeHasDeadline);
         let limit = if expires {
             replica.config.change_limit
         } else {

@@ -9,7 +9,7 @@ impl Replica {
     /// The outage that this node's own state causes, if any. A stalled disk and a lag count only
     /// once they have also lasted for `grace`.
     pub(in crate::node) fn own_outage(&self, grace: Span) -> Option<Outage> {
-        if self.config.has(Flaw::StalledMemberServes) {
+        if self.config.has_planted_bug(Flaw::StalledMemberServes) {
             None
         } else if self.is_corrupt {
             Some(Outage::CorruptMemory)
@@ -21,7 +21,9 @@ impl Replica {
             Some(Outage::NotMember)
         } else if self.stalls_at(grace) <= self.now {
             Some(Outage::DiskStalled)
-        } else if self.lag.receives_snapshot && !self.config.has(Flaw::ClientsOutliveInstall) {
+        } else if self.lag.receives_snapshot
+            && !self.config.has_planted_bug(Flaw::ClientsOutliveInstall)
+        {
             Some(Outage::Snapshot)
         } else if self.lags_at(grace) <= self.now {
             Some(Outage::Behind)

@@ -20,7 +20,7 @@ impl Replica {
         read: &Read,
         ids: &[Identity],
     ) -> Result<Response, Error> {
-        if self.config.has(Flaw::ListsShownToAll) && read.kind == ReadKind::Acl {
+        if self.config.has_planted_bug(Flaw::ListsShownToAll) && read.kind == ReadKind::Acl {
             let superuser = Identity {
                 scheme: SUPER.into(),
                 id: "".into(),

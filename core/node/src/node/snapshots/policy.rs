@@ -69,7 +69,7 @@ pub(in crate::node) fn is_large(replica: &Replica) -> bool {
 
 /// A server saves every tree at the same pace. Lessons are slower, so that each part can be seen.
 pub(super) fn pace(replica: &Replica) -> Pace {
-    let crawls = replica.config.has(Flaw::SmallSnapshotCrawls) && !is_large(replica);
+    let crawls = replica.config.has_planted_bug(Flaw::SmallSnapshotCrawls) && !is_large(replica);
     if replica.config.lean && !crawls {
         Pace {
             per_step: 8,
@@ -214,7 +214,11 @@ impl Snapshots {
             let absent = replica.raft.awaited_after(ABSENCE, limit);
             needed = needed.into_iter().chain(absent).min();
         }
-        needed.filter(|_| !replica.config.has(Flaw::SnapshotPartPerRoundTrip))
+        needed.filter(|_| {
+            !replica
+                .config
+                .has_planted_bug(Flaw::SnapshotPartPerRoundTrip)
+        })
     }
 
     /// Like [`Self::needed_after`], but only for the peers that answer.

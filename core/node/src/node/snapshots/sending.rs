@@ -93,7 +93,9 @@ impl Sending {
         let bytes: u64 = self.in_flight.iter().map(|(_, bytes)| bytes).sum();
         let is_full = self.window <= self.in_flight.len()
             || config.inflight_bytes <= bytes
-            || replica.config.has(Flaw::SnapshotPartPerRoundTrip);
+            || replica
+                .config
+                .has_planted_bug(Flaw::SnapshotPartPerRoundTrip);
         let cursor = self
             .next
             .take_if(|_| self.in_flight.is_empty() || !is_full)?;
