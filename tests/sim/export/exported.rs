@@ -1,5 +1,4 @@
-//! A run that was exported from the playground. Executed again, it leads to the digest in its last
-//! line.
+//! A run exported from the playground. Executed again, it leads to the digest in its last line.
 
 use otterkeeper_core::scenario::play;
 

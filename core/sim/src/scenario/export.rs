@@ -138,7 +138,7 @@ pub fn as_rust_test(record: &RunRecord) -> String {
     let lines = script.lines().map(|line| format!("{line}\n"));
     let script: String = lines.collect();
     format!(
-        "//! A run that was exported from the playground. Executed again, it leads to the digest in its last line.\n\n\
+        "//! A run exported from the playground. Executed again, it leads to the digest in its last line.\n\n\
          use otterkeeper_core::scenario::play;\n\n\
          const RUN: &str = r##\"\n{script}\"##;\n\n\
          #[test]\n\

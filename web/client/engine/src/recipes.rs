@@ -67,19 +67,19 @@ pub(crate) enum AnyRecipe {
 }
 
 macro_rules! each {
-    ($recipe:expr, $it:ident => $body:expr) => {
+    ($recipe:expr, $name:ident => $body:expr) => {
         match $recipe {
-            AnyRecipe::Lock($it) => $body,
-            AnyRecipe::Member($it) => $body,
-            AnyRecipe::Group($it) => $body,
-            AnyRecipe::Watch($it) => $body,
-            AnyRecipe::Cache($it) => $body,
-            AnyRecipe::Producer($it) => $body,
-            AnyRecipe::Queue($it) => $body,
-            AnyRecipe::Leader($it) => $body,
-            AnyRecipe::Subtree($it) => $body,
-            AnyRecipe::Reader($it) => $body,
-            AnyRecipe::Writer($it) => $body,
+            AnyRecipe::Lock($name) => $body,
+            AnyRecipe::Member($name) => $body,
+            AnyRecipe::Group($name) => $body,
+            AnyRecipe::Watch($name) => $body,
+            AnyRecipe::Cache($name) => $body,
+            AnyRecipe::Producer($name) => $body,
+            AnyRecipe::Queue($name) => $body,
+            AnyRecipe::Leader($name) => $body,
+            AnyRecipe::Subtree($name) => $body,
+            AnyRecipe::Reader($name) => $body,
+            AnyRecipe::Writer($name) => $body,
         }
     };
 }
@@ -114,33 +114,35 @@ impl AnyRecipe {
 
     pub(crate) fn start(&mut self, spec: Spec, out: &mut Out<Update>) {
         match (self, spec) {
-            (Self::Lock(it), Spec::Lock { waits: false, .. }) => {
-                translated(out, |out| it.try_acquire(out))
+            (Self::Lock(lock), Spec::Lock { waits: false, .. }) => {
+                translated(out, |out| lock.try_acquire(out))
             }
-            (Self::Lock(it), _) => translated(out, |out| it.acquire(out)),
+            (Self::Lock(lock), _) => translated(out, |out| lock.acquire(out)),
             (Self::Member(member), Spec::Join { again: true, .. }) => {
                 translated(out, |out| member.rejoin(out))
             }
             (Self::Watch(watch), _) => translated(out, |out| watch.start(out)),
             (Self::Cache(cache), _) => translated(out, |out| cache.follow(out)),
-            (Self::Member(it), _) => translated(out, |out| it.join(out)),
-            (Self::Group(it), _) => translated(out, |out| it.call(out)),
+            (Self::Member(member), _) => translated(out, |out| member.join(out)),
+            (Self::Group(group), _) => translated(out, |out| group.call(out)),
             (Self::Queue(_), _) => {}
-            (Self::Leader(it), _) => translated(out, |out| it.start(out)),
-            (Self::Subtree(it), Spec::DeleteTree) => translated(out, |out| it.delete(out)),
-            (Self::Subtree(it), _) => translated(out, |out| it.create(out)),
-            (Self::Reader(reader), Spec::Config) => translated(out, |out| reader.load(out)),
-            (Self::Reader(it), _) => translated(out, |out| it.read(out)),
-            (Self::Producer(it), Spec::Put { values }) => {
-                translated(out, |out| it.put_all(values.into_iter(), out))
+            (Self::Leader(leader), _) => translated(out, |out| leader.start(out)),
+            (Self::Subtree(subtree), Spec::DeleteTree) => {
+                translated(out, |out| subtree.delete(out))
             }
-            (Self::Writer(it), Spec::Update { version, values }) => {
+            (Self::Subtree(subtree), _) => translated(out, |out| subtree.create(out)),
+            (Self::Reader(reader), Spec::Config) => translated(out, |out| reader.load(out)),
+            (Self::Reader(reader), _) => translated(out, |out| reader.read(out)),
+            (Self::Producer(producer), Spec::Put { values }) => {
+                translated(out, |out| producer.put_all(values.into_iter(), out))
+            }
+            (Self::Writer(writer), Spec::Update { version, values }) => {
                 let mut update = settings::Update {
                     version,
                     ..Default::default()
                 };
                 update.values.extend(values);
-                translated(out, |out| it.update(update, out));
+                translated(out, |out| writer.update(update, out));
             }
             (Self::Producer(_) | Self::Writer(_), _) => unreachable!("`new` had the same spec"),
         }
@@ -152,8 +154,8 @@ impl AnyRecipe {
         command: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
         out: &mut Out<Update>,
     ) {
-        if let Self::Queue(it) = self {
-            translated(out, |out| command(it, out));
+        if let Self::Queue(queue) = self {
+            translated(out, |out| command(queue, out));
         }
     }
 
@@ -169,9 +171,9 @@ impl AnyRecipe {
     /// Releases what the recipe holds or waits for.
     pub(crate) fn stop(&mut self, out: &mut Out<Update>) {
         match self {
-            Self::Lock(it) => translated(out, |out| it.release(out)),
-            Self::Member(it) => translated(out, |out| it.leave(out)),
-            Self::Queue(it) => it.retire(),
+            Self::Lock(lock) => translated(out, |out| lock.release(out)),
+            Self::Member(member) => translated(out, |out| member.leave(out)),
+            Self::Queue(queue) => queue.retire(),
             _ => out.events.push(Update::Ended),
         }
     }
@@ -181,12 +183,12 @@ impl Recipe for AnyRecipe {
     type Event = Update;
 
     fn status(&self) -> RecipeStatus {
-        each!(self, it => it.status())
+        each!(self, recipe => recipe.status())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<Update>) {
         let before = out.events.len();
-        each!(self, it => translated(out, |out| it.handle(event, out)));
+        each!(self, recipe => translated(out, |out| recipe.handle(event, out)));
         // Only the cache itself knows what it has loaded.
         if let (Self::Cache(cache), Some(Update::Done)) = (&*self, out.events.get(before)) {
             let znodes = cache.znodes().iter();
@@ -197,15 +199,15 @@ impl Recipe for AnyRecipe {
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
-        each!(self, it => it.watched_paths())
+        each!(self, recipe => recipe.watched_paths())
     }
 
     fn held_znode(&self) -> Option<String> {
-        each!(self, it => it.held_znode())
+        each!(self, recipe => recipe.held_znode())
     }
 
     fn held_znode_deleted(&mut self, out: &mut Out<Update>) {
-        each!(self, it => translated(out, |out| it.held_znode_deleted(out)));
+        each!(self, recipe => translated(out, |out| recipe.held_znode_deleted(out)));
     }
 }
 
