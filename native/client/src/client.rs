@@ -485,6 +485,9 @@ async fn first_session(
             return Ok(());
         };
         match setbacks.iter_mut().find(|(known, _)| *known == server) {
+            // A server that has just answered is slow, not gone.
+            Some((_, Setback::Leaderless))
+                if matches!(setback, Setback::Unreachable(NoConnection::Silent)) => {}
             Some((_, known)) => *known = setback,
             None => setbacks.push((server, setback)),
         }
@@ -518,4 +521,25 @@ async fn first_session(
         (true, true) => ClientError::Leaderless(servers.to_vec()),
         (false, _) => ClientError::Leaderless(leaderless),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_server_without_a_leader_is_not_unreachable_for_one_slow_attempt() {
+        let error_after = async |last| {
+            let ((trials, tried), server) = (mpsc::unbounded_channel(), "a:1".to_owned());
+            for setback in [Setback::Leaderless, Setback::Unreachable(last)] {
+                assert!(trials.send(Err((server.clone(), setback))).is_ok());
+            }
+            let limit = Duration::from_millis(10);
+            first_session(&[server], tried, limit).await.unwrap_err()
+        };
+        let slow = error_after(NoConnection::Silent).await;
+        assert!(matches!(slow, ClientError::Leaderless(_)), "{slow}");
+        let gone = error_after(NoConnection::failed("refused")).await;
+        assert!(matches!(gone, ClientError::Unreachable(_)), "{gone}");
+    }
 }

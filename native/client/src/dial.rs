@@ -19,7 +19,9 @@ use tokio_tungstenite::MaybeTlsStream;
 pub(crate) enum NoConnection {
     /// The server runs, and turned the client away.
     Answered(String),
-    /// Nothing answered, or not as a server would.
+    /// Nothing has answered in time.
+    Silent,
+    /// The connection failed, or something other than a server answered.
     Failed(Arc<io::Error>),
 }
 
@@ -30,7 +32,7 @@ impl NoConnection {
 
     pub(crate) fn into_cause(self) -> Arc<io::Error> {
         match self {
-            Self::Answered(_) => Arc::new(io::Error::other(self)),
+            Self::Answered(_) | Self::Silent => Arc::new(io::Error::other(self)),
             Self::Failed(cause) => cause,
         }
     }
@@ -39,6 +41,7 @@ impl NoConnection {
 impl fmt::Display for NoConnection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Silent => f.write_str("no answer"),
             Self::Answered(why) => write!(f, "it replied: {why}"),
             Self::Failed(cause) => cause.fmt(f),
         }

@@ -170,7 +170,7 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
         Ok(Err(Error::Http(answer))) => Err(NoConnection::Answered(refusal(&answer))),
         Ok(Err(Error::Io(error))) => Err(error.downcast().unwrap_or_else(io_failure)),
         Ok(Err(error)) => Err(NoConnection::failed(innermost(&error))),
-        Err(_) => Err(NoConnection::failed("no answer")),
+        Err(_) => Err(NoConnection::Silent),
     }
 }
 
