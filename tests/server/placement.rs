@@ -68,7 +68,8 @@ fn leadership_moves_to_the_highest_priority_and_a_transfer_warns_of_that() {
         logs.contains("to member 3, whose leader-priority is higher")
     });
 
-    let (code, text) = run(&servers, "cluster transfer 1");
+    // Member 1 would pass the leadership on to member 2 at once.
+    let (code, text) = run(&servers, "cluster transfer 2");
     assert!(
         code == Some(0) && text.contains("member 3 has a higher leader-priority"),
         "{text}"

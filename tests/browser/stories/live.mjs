@@ -310,6 +310,10 @@ export function live({ browser }) {
       await page.getByTestId("live-members").focus();
       await page.keyboard.press("ArrowRight");
       await page.waitForFunction(() => document.activeElement?.id === "live-sessions");
+      // A list takes the place of the otters.
+      await page.locator("#node-2").waitFor({ state: "hidden" });
+      await page.keyboard.press("ArrowLeft");
+      await page.waitForFunction(() => document.activeElement?.id === "live-members");
       await page.locator("#node-2").focus();
       await page.keyboard.press("Enter");
       await page.waitForSelector('#node-2[aria-pressed="true"]');

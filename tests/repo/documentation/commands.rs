@@ -293,8 +293,10 @@ fn calls(folder: &Path, text: &str) -> Vec<Vec<String>> {
     }
     // These would change the reader's own folders.
     let script = format!("cd() {{ :; }}; mkdir() {{ :; }}; npm() {{ :; }}; CHECKOUT=.\n{text}");
+    // A block without them may never end, so only its syntax is checked.
+    let has_calls = text.contains("otterkeeper") || text.contains("cargo");
     let shell = Command::new("/bin/bash")
-        .args(["-euc", &script])
+        .args([if has_calls { "-euc" } else { "-nc" }, &script])
         .current_dir(root())
         .env_clear()
         .env("PATH", folder)
