@@ -62,10 +62,10 @@ async function loop(path) {
   const film = new Film(page);
   const press = (button) => page.getByTestId(button).dispatchEvent("click");
   const headline = (words) => page.getByTestId("headline").getByText(words);
-  await film.roll(1_000);
+  await film.roll(700);
   await press("kill-leader");
   await film.rollUntil(headline("took over"));
-  await film.roll(2_000);
+  await film.roll(1_500);
   await page.getByTestId("speed-menu").selectOption("Faster", { force: true });
   await press("split-network");
   await film.rollUntil(page.locator('[data-testid="play"][aria-pressed="false"]'));
@@ -107,8 +107,11 @@ try {
   await take("docs/images/flight.png", home, incident);
   servers = await cluster();
   await servers.ask(1, "znodes/app/mail?parents", { method: "PUT", body: '{\n  "limit": 20,\n  "burst": 5\n}\n' });
-  await take("docs/images/cluster.png", servers.home(1), (page) => page.getByText("3 of 3").first().waitFor());
-  const loaded = (page) => page.getByText('"burst"').first().waitFor();
+  await take("docs/images/cluster.png", servers.home(1), async (page) => {
+    await page.getByText("3 of 3").first().waitFor();
+    await page.getByTestId("live-findings").waitFor();
+  });
+  const loaded = (page) => Promise.all([page.getByText('"burst"').first(), page.getByTestId("live-findings")].map((part) => part.waitFor()));
   await take("docs/images/browser.png", `${servers.home(1)}#/znodes/app/mail`, loaded, { height: 600 });
 } finally {
   await servers?.end();
