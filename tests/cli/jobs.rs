@@ -466,8 +466,9 @@ fn processes_that_the_command_has_not_started_are_neither_awaited_nor_signalled(
     }
     let bench = Bench::new();
     assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
-    // The helper's orphan ends when the folder is removed.
-    let helper = "(sleep 0.2; while echo >>$WORK_FILE; do sleep 0.05; done &) &";
+    // The helper's orphan ends when the folder is removed, or else after about two minutes.
+    let helper =
+        "(sleep 0.2; for _ in $(seq 2400); do echo >>$WORK_FILE || exit; sleep 0.05; done &) &";
     for (words, command, code) in [
         ("lock a", "true", 0),
         ("queue take jobs", "true", 0),
@@ -521,7 +522,7 @@ fn the_command_of_a_watch_ends_with_it_and_may_clean_up() {
         assert!(bench.has_ended(), "{words:?}");
     }
 
-    let server = "while echo >>$WORK_FILE; do sleep 0.05; done &";
+    let server = "for _ in $(seq 2400); do echo >>$WORK_FILE || exit; sleep 0.05; done &";
     let once = ["settings", "watch", "-n1", "a", "--", "sh", "-c", server];
     assert_eq!(bench.run(&once), Some(0));
     bench.goes_on();
