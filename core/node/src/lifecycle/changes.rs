@@ -38,8 +38,8 @@ impl ChangeCheck<'_> {
         {
             return Err(format!(
                 "the promotion of member {learner} is pending, so the cluster still needs the vote \
-                 of member {id}: wait for it, run `otterkeeper cluster cancel {learner}`, or use \
-                 --force"
+                 of member {id}: wait for it, run `otterkeeper cluster cancel {learner}`, or \
+                 override this with the command line's --force"
             ));
         }
         self.pending_removals(id, &wanted)
@@ -62,7 +62,7 @@ impl ChangeCheck<'_> {
             Some(share) if share <= tree && lowers(share) && !is_exempt => Err(format!(
                 "the memory budget of member {id} allows a tree of {} MiB, but the tree has {} MiB, \
                  so all members would refuse writes that grow it: give that server more memory and \
-                 raise its --memory-bytes, or use --force",
+                 raise its --memory-bytes, or override this with the command line's --force",
                 share >> 20,
                 tree.div_ceil(1 << 20)
             )),
@@ -154,8 +154,8 @@ fn check_quorum(
     }
     Err(format!(
         "after this change there would be {voters} voters, and too few of them would be reachable \
-         to form a majority, because member {} is down: start or remove it first, or use --force \
-         to make the change anyway",
+         to form a majority, because member {} is down: start or remove it first, or override \
+         this with the command line's --force",
         Vec::from_iter(missing.iter().map(NodeId::to_string)).join(" and member ")
     ))
 }
