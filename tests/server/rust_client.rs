@@ -3,7 +3,7 @@
 
 use std::pin::pin;
 
-use futures_util::StreamExt;
+use futures_util::{FutureExt, StreamExt};
 use otterkeeper_client::{
     Acl, Client, ConnectOptions, CreateMode, Error, ErrorKind, ServiceEvent, SessionEvent,
 };
@@ -29,6 +29,29 @@ async fn use_client(server: String) {
     rights(&ann, &other).await;
     changes(&ann, &other).await;
     waiting(&ann, &other).await;
+    long_requests(&ann).await;
+}
+
+async fn long_requests(client: &Client) {
+    let mut events = client.events();
+    assert!(matches!(
+        events.next().await,
+        Some(SessionEvent::Connected { .. })
+    ));
+    for length in [2 << 20, 5 << 20, 20 << 20] {
+        let long = client.create("/long", vec![0; length], CreateMode::Persistent);
+        let next = client.create("/next-", "", CreateMode::PersistentSequential);
+        let (long, next) = tokio::join!(long, next);
+        let refused = long.expect_err("it exceeds the limit");
+        assert!(refused.to_string().contains("size limit"), "{refused}");
+        let cause = client.cause(Error::MarshallingError).expect("a cause");
+        assert!(cause.contains("--request-bytes"), "{cause}");
+        next.expect("it is not affected");
+    }
+    assert!(
+        events.next().now_or_never().is_none(),
+        "it was disconnected"
+    );
 }
 
 async fn rights(ann: &Client, other: &Client) {

@@ -43,7 +43,7 @@ use self::decoded::Decoded;
 use self::ending::{End, turn_away};
 use self::frames::{Inbox, Message};
 pub(crate) use self::options::Options;
-use self::outbox::{Encoding, Outbox, Sink};
+use self::outbox::{Encoding, Outbox, Sink, TOO_LONG};
 use super::memory::{ClientProtocol, OpenConnection};
 use super::parts;
 use super::refusal_cause::TOO_MANY_CLIENTS;
@@ -60,9 +60,11 @@ use crate::telemetry::incidents::{Incident, client_is_ahead, note};
 /// every other id.
 const PONG: u64 = u64::MAX;
 
+const MALFORMED: &str = "a binary frame is not a valid request";
+
 /// Limit on the size of a message, given that of a request. Base64 in JSON makes requests a third
-/// longer. The rest is room for requests that are slightly too long, which get an error reply
-/// instead of a closed connection.
+/// longer. The rest is room for requests that are slightly too long, so that they get an error
+/// reply. Beyond it, only an unfragmented binary message does, and others close the connection.
 const fn message_limit(request_bytes: u32) -> usize {
     4 * request_bytes as usize
 }
@@ -305,7 +307,7 @@ impl Client {
             Decoded::Request(id, request, length, seen) => self.request(id, request, length, seen),
             Decoded::TooManyParts(id, message) => self.refuse_in_turn(id, message),
             Decoded::Refused(error) => self.refuse(&error),
-            Decoded::Malformed => return Err("a binary frame is not a valid request".into()),
+            Decoded::Malformed => return Err(MALFORMED.into()),
         }
         if self.held.is_none() {
             self.account.finish_request();
@@ -316,6 +318,15 @@ impl Client {
     fn refuse(&self, error: &JsonError) {
         let refusal = json::encode_refusal(error);
         self.out.borrow_mut().push(frames::TEXT, refusal.as_bytes());
+    }
+
+    /// Refuses a skipped request. Closing the connection would make the client send it again.
+    fn refuse_too_long(&self, head: &oversized::Head) -> Result<(), End> {
+        let is_binary = self.out.borrow().encoding == Encoding::Binary;
+        let id = oversized::id_of(head).filter(|id| is_binary && *id != PONG);
+        self.out.borrow_mut().too_long = self.node.too_long();
+        self.refuse_in_turn(id.ok_or(MALFORMED)?, TOO_LONG.into());
+        Ok(())
     }
 
     /// Refuses a request for its arguments, after the replies to earlier ones.

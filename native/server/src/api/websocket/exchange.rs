@@ -83,6 +83,10 @@ impl Client {
             if !self.may_read() || !self.may_receive()? {
                 return Ok(false);
             }
+            if let Some(head) = self.inbox.skip_longer_than(self.message_limit()) {
+                self.refuse_too_long(&head)?;
+                continue;
+            }
             // A client that keeps the socket full must let the others in.
             if self.last_read >= READ_BYTES && !self.node.turns().take(self.last_read, cx.waker()) {
                 return Ok(false);
@@ -216,7 +220,8 @@ impl Client {
         let announced = self.inbox.announced();
         let too_long = |why: String| End::CutOff(Incident::LongRequest, why.into());
         let limit = self.message_limit();
-        if announced.length > limit {
+        let is_too_long = announced.length > limit;
+        if is_too_long && !(self.has_session && announced.is_skippable) {
             return Err(too_long(if self.has_session {
                 format!("a message is longer than {limit} bytes, four times --request-bytes")
             } else {
@@ -234,7 +239,7 @@ impl Client {
         } else {
             announced.length
         };
-        Ok(is_allowed.map_err(too_long)? && self.account.may_receive(most))
+        Ok(is_allowed.map_err(too_long)? && (is_too_long || self.account.may_receive(most)))
     }
 
     fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
@@ -254,6 +259,7 @@ impl Client {
         if length == 0 {
             return Err(Broken::Gone.into());
         }
+        self.inbox.drop_skipped();
         (self.last_read, self.has_received) = (length, true);
         self.node.count_bytes(self.id, length);
         Ok(Poll::Ready(()))

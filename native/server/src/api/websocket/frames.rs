@@ -100,10 +100,13 @@ fn append(out: &mut Vec<u8>, mut payload: Vec<u8>, spare: usize) {
 }
 
 impl Frame {
+    fn is_binary_message(&self) -> bool {
+        self.header.opcode == BINARY && self.header.is_final
+    }
+
     /// Whether the frame, which is at the start of `bytes`, is this binary message.
     fn is_message(&self, bytes: &[u8], message: &[u8]) -> bool {
-        let is_whole = self.header.opcode == BINARY && self.header.is_final;
-        is_whole && self.length == message.len() && {
+        self.is_binary_message() && self.length == message.len() && {
             let mut payload = bytes[self.start..self.end()].to_vec();
             apply_mask(&mut payload, self.header.mask);
             payload == message
@@ -126,6 +129,8 @@ pub(crate) struct Announced {
     pub(crate) length: usize,
     /// Whether more fragments will follow.
     pub(crate) may_grow: bool,
+    /// Whether it is a single binary frame, which [`Inbox::skip_longer_than`] can skip.
+    pub(crate) is_skippable: bool,
 }
 
 /// What has been read from a client, and not yet taken as a message.
@@ -134,6 +139,8 @@ pub(crate) struct Inbox {
     pub(crate) bytes: BytesMut,
     /// The kind and the payload so far of a fragmented message.
     fragments: Option<(OpCode, BytesMut)>,
+    /// The bytes of a skipped message that have yet to arrive.
+    skipping: usize,
 }
 
 impl Inbox {
@@ -158,8 +165,32 @@ impl Inbox {
         let length = frame.as_ref().map_or(0, |frame| frame.length);
         Announced {
             length: length.saturating_add(self.assembled()),
+            is_skippable: self.fragments.is_none()
+                && frame.as_ref().is_some_and(Frame::is_binary_message),
             may_grow: frame.map_or(self.fragments.is_some(), |frame| !frame.header.is_final),
         }
+    }
+
+    /// Skips the next message if it is skippable and too long. Returns its first `N` bytes, and so
+    /// does nothing until they have arrived.
+    pub(crate) fn skip_longer_than<const N: usize>(&mut self, limit: usize) -> Option<[u8; N]> {
+        let announced = self.announced();
+        if announced.length <= limit || !announced.is_skippable {
+            return None;
+        }
+        let frame = Frame::at(&self.bytes, Role::Server).ok()??;
+        let mut head = *self.bytes[frame.start..].first_chunk()?;
+        apply_mask(&mut head, frame.header.mask);
+        self.skipping = frame.end();
+        self.drop_skipped();
+        Some(head)
+    }
+
+    /// Drops what has arrived of a skipped message. It must follow each read.
+    pub(crate) fn drop_skipped(&mut self) {
+        let arrived = self.skipping.min(self.bytes.len());
+        self.bytes.advance(arrived);
+        self.skipping -= arrived;
     }
 
     /// Takes the next message. It stops at a frame that would make the message longer than `limit`.
@@ -262,7 +293,7 @@ mod tests {
     fn inbox_of(frames: &[Vec<u8>]) -> Inbox {
         Inbox {
             bytes: frames.concat()[..].into(),
-            fragments: None,
+            ..Inbox::default()
         }
     }
 
@@ -338,6 +369,27 @@ mod tests {
             inbox.next(120),
             Ok(Some(Message::Binary(vec![0; 120].into())))
         );
+    }
+
+    #[test]
+    fn a_long_binary_message_is_skipped_however_it_arrives() {
+        let long = masked(BINARY, true, &Vec::from_iter(0..200));
+        let bytes = [long, masked(BINARY, true, b"next")].concat();
+        for piece in 1..=bytes.len() {
+            let (mut inbox, mut heads, mut messages) = (Inbox::default(), Vec::new(), Vec::new());
+            for piece in bytes.chunks(piece) {
+                inbox.bytes.extend_from_slice(piece);
+                inbox.drop_skipped();
+                heads.extend(inbox.skip_longer_than::<3>(100));
+                messages.extend(inbox.next(100).unwrap());
+            }
+            assert_eq!(heads, [[0, 1, 2]]);
+            assert_eq!(messages, [Message::Binary("next".into())]);
+        }
+        for (opcode, is_final) in [(TEXT, true), (BINARY, false)] {
+            let mut inbox = inbox_of(&[masked(opcode, is_final, &[0; 200])]);
+            assert_eq!(inbox.skip_longer_than::<3>(100), None);
+        }
     }
 
     #[test]

@@ -21,6 +21,9 @@ use super::frames::{self, BINARY, TEXT};
 use crate::api::refusal_cause;
 use crate::driver::{ClientSink, Encoder, NodeHandle};
 
+/// The explanation that makes a ready reply the usual refusal of a request that is too long.
+pub(super) const TOO_LONG: &str = "too long";
+
 /// Encoding of the frames on one connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Encoding {
@@ -222,10 +225,14 @@ impl ClientSink for Sink {
         out.window.answer(length);
     }
 
-    /// The only such replies are refusals of invalid arguments, and their bytes are the reason.
+    /// The only such replies are refusals, and their bytes are the reason.
     fn ready_reply(&mut self, tag: u64, explanation: Bytes) {
-        let mut out = self.out.borrow_mut();
-        let (zxid, result) = (out.zxid, Err(Error::BadArguments));
+        let zxid = self.out.borrow().zxid;
+        if explanation == TOO_LONG {
+            let result = Err(Error::MarshallingError);
+            return self.answer(tag, Reply { zxid, result }, None);
+        }
+        let (mut out, result) = (self.out.borrow_mut(), Err(Error::BadArguments));
         let message = String::from_utf8_lossy(&explanation);
         let length = out.push_frame(
             || json::encode_error(tag, Error::BadArguments, &message),

@@ -45,6 +45,13 @@ pub(super) fn substitute(frame: &Bytes, request_bytes: usize) -> Option<ClientFr
     Some(ClientFrame { id, request })
 }
 
+/// The first bytes of a frame: the version, and room for the longest ID.
+pub(super) type Head = [u8; 11];
+
+pub(super) fn id_of(head: &Head) -> Option<u64> {
+    varint(&mut head.strip_prefix(&[CLIENT.version])?)
+}
+
 /// The ID of a request that has a list of parts, and how many it claims to have.
 pub(super) fn count_parts(frame: &[u8]) -> Option<(u64, usize)> {
     let rest = &mut frame.strip_prefix(&[CLIENT.version])?;
