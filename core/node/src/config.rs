@@ -245,10 +245,10 @@ pub struct NodeConfig {
 
     /// Whether the node emits `Note`s.
     pub notes: bool,
-    /// Whether the node leaves out what costs a server too much at each write or read, and only
-    /// simulations need: its note, and the hash of the log in `Node::digest`. A lean node also
-    /// frees old entries and snapshots as soon as it can, and marks silent sessions in the log.
-    pub lean: bool,
+    /// Whether the node behaves as on a server, not as in a lesson. It then emits no note per
+    /// request, leaves the log's hash out of `Node::digest`, paces its snapshots by the size of the
+    /// tree, frees old entries and snapshots early, and marks silent sessions in the log.
+    pub server_mode: bool,
     /// The planted bug of this node. It has no effect without the feature `planted`.
     pub planted: Option<Flaw>,
     /// A second bug, planted while the node runs.
@@ -315,7 +315,7 @@ impl NodeConfig {
             enforce_auth: Vec::new(),
             digest_every: 256,
             notes: false,
-            lean: false,
+            server_mode: false,
             planted: None,
             planted_later: None,
         }
@@ -333,7 +333,7 @@ impl NodeConfig {
             apply_later_from: APPLY_LATER_FROM,
             // The flight recorder keeps the notes.
             notes: true,
-            lean: true,
+            server_mode: true,
             ..self
         };
         config.derive_limits();

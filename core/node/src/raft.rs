@@ -264,7 +264,8 @@ impl Raft {
         now: Time,
     ) -> Result<Self, String> {
         let damaged = |what| format!("this node's data is inconsistent ({what}): {REPLACE_MEMBER}");
-        let (log, dropped) = Log::boot(snapshot.as_ref(), log, !config.lean).map_err(damaged)?;
+        let (log, dropped) =
+            Log::boot(snapshot.as_ref(), log, !config.server_mode).map_err(damaged)?;
         if vote.term < log.last().term {
             let what = format!("entry {} in term {}", log.last(), vote.term);
             return Err(damaged(what));
@@ -721,7 +722,7 @@ impl Raft {
 
     /// Makes a note that comes with each write or read.
     fn usual_note(&self, note: impl FnOnce() -> Note, out: &mut Vec<Effect>) {
-        if !self.config.lean {
+        if !self.config.server_mode {
             self.note(note, out);
         }
     }

@@ -193,7 +193,7 @@ impl Replica {
 
     /// Emits a note that comes with each write or read.
     pub(super) fn usual_note(&mut self, note: Note) {
-        if !self.config.lean {
+        if !self.config.server_mode {
             self.note(note);
         }
     }

@@ -272,7 +272,7 @@ impl Snapshots {
         let is_freeing = !self.retired.is_empty() || replica.raft.is_freeing();
         match &self.taking {
             Some(taking) if taking.has_next_part(replica) && self.has_room(replica) => replica.now,
-            _ if is_freeing && replica.config.lean => replica.now + DROP_EVERY,
+            _ if is_freeing && replica.config.server_mode => replica.now + DROP_EVERY,
             _ => Time::NEVER,
         }
     }
@@ -376,7 +376,7 @@ impl Snapshots {
         {
             let meta = taken.frozen.meta.clone();
             self.note_saved(&taken.frozen, taken.bytes);
-            if replica.config.lean {
+            if replica.config.server_mode {
                 // Offering it would make a peer on a slow link start again.
                 self.retired.push(taken.frozen.machine.retire());
             } else {

@@ -50,7 +50,7 @@ pub(super) struct RaftConfig {
 
     // Simulation.
     pub(super) notes: bool,
-    pub(super) lean: bool,
+    pub(super) server_mode: bool,
     planted: Option<Flaw>,
     pub(super) planted_later: Option<Flaw>,
 }
@@ -84,7 +84,7 @@ impl RaftConfig {
             withheld_bytes: config.withheld_bytes,
             farewell: config.farewell,
             notes: config.notes,
-            lean: config.lean,
+            server_mode: config.server_mode,
             planted: config.planted,
             planted_later: config.planted_later,
         }

@@ -1,6 +1,6 @@
 //! The entries in memory, in chunks that clones share. Every entry carries the number of bytes and
 //! the rolling hash up to it. Limits and the digest therefore need no pass over the log, and a
-//! truncation restores them. A lean node has no such hash.
+//! truncation restores them. In server mode, there is no such hash.
 
 use alloc::format;
 use alloc::string::String;

@@ -125,7 +125,7 @@ impl Raft {
         };
         // A server keeps no log for a silent peer until that pulls the snapshot.
         let answers = self.now < peer.heard + self.config.election_max;
-        peer.resumes_after = (answers || !self.config.lean).then_some(meta.last.index);
+        peer.resumes_after = (answers || !self.config.server_mode).then_some(meta.last.index);
         let (to, term) = (peer.id, self.vote.term);
         let message = Message::SnapshotOffer { term, meta };
         out.push(Effect::Send { to, message });

@@ -205,9 +205,9 @@ mod tests {
             now: Time(1),
         };
         let mut trace = CallTrace { steps: vec![boot] };
-        for (lean, grace) in [(false, 0), (true, 0), (false, 5)] {
+        for (server_mode, grace) in [(false, 0), (true, 0), (false, 5)] {
             if let TraceStep::Boot { config, .. } = &mut trace.steps[0] {
-                config.lean = lean;
+                config.server_mode = server_mode;
                 config.outage_grace = Span(grace);
             }
             let bytes = encode_calls(&trace);

@@ -73,8 +73,8 @@ pub const FLIGHT: Format = Format {
 };
 
 /// Recorded runs. Version 2 adds ready replies and identified servers to the inputs of a node, and
-/// a setting of elections. Version 3 says which nodes were lean. Version 4 adds the settings for
-/// outages and slow disks.
+/// a setting of elections. Version 3 adds the setting `server_mode`. Version 4 adds the settings
+/// for outages and slow disks.
 pub const TRACE: Format = Format {
     name: "trace",
     version: 4,

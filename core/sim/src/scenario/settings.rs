@@ -62,7 +62,7 @@ pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static st
         ("read-only", Switch(&mut node.read_only_mode)),
         ("gives-way", Switch(&mut node.gives_way)),
         ("spares-messages", Switch(&mut node.spares_messages)),
-        ("lean", Switch(&mut node.lean)),
+        ("lean", Switch(&mut node.server_mode)),
         ("batch-wait", Time(&mut node.batch_wait)),
         ("reserve-wait", Time(&mut node.reserve_wait)),
         ("leaderless", Time(&mut node.leaderless_limit)),

@@ -66,7 +66,7 @@ impl SimSettings {
     /// Whether the nodes use all of a server's optimisations. Sizes and timeouts may differ.
     pub(crate) fn has_server_options(&self) -> bool {
         let options = |config: &NodeConfig| {
-            let switches = [config.gives_way, config.spares_messages, config.lean];
+            let switches = [config.gives_way, config.spares_messages, config.server_mode];
             (
                 switches,
                 config.batch_wait,

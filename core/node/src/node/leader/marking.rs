@@ -36,7 +36,7 @@ impl Marking {
         }
         mark_heard(replica);
         // The playground shows only the entries that its visitors cause.
-        if replica.config.lean
+        if replica.config.server_mode
             && replica.machine.features() >= SILENCE_LEVEL
             && replica.now >= self.due
         {

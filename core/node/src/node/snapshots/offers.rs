@@ -18,7 +18,7 @@ impl Snapshots {
     fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
         let is_outdated =
             |frozen: &Frozen| frozen.meta.last.index.next() < replica.raft.first_index();
-        if self.newest.as_ref().is_none_or(is_outdated) && replica.config.lean {
+        if self.newest.as_ref().is_none_or(is_outdated) && replica.config.server_mode {
             let mut shared = None;
             if !self.has_room_for_two_copies(replica) {
                 self.retire_offered();
@@ -39,7 +39,7 @@ impl Snapshots {
         replica: &Replica,
     ) -> bool {
         if let RaftMessage::SnapshotOffer { meta, .. } = message
-            && replica.config.lean
+            && replica.config.server_mode
         {
             // Raft repeats the offer when the peer answers a heartbeat.
             if !replica.raft.has_heard(to, replica.config.election_max()) {
@@ -63,7 +63,7 @@ impl Snapshots {
     /// The state for this node's next snapshot. If only one copy fits, it is the one that a peer is
     /// pulling, unless that peer has fallen so far behind that it needs a newer one anyway.
     pub(super) fn freeze_within_budget(&mut self, covered: Index, replica: &Replica) -> Frozen {
-        if replica.config.lean && !self.has_room_for_two_copies(replica) {
+        if replica.config.server_mode && !self.has_room_for_two_copies(replica) {
             let needed = self.needed_after(replica).filter(|index| *index > covered);
             if let Some(pulled) = &self.newest
                 && needed == Some(pulled.meta.last.index)
@@ -81,7 +81,7 @@ impl Snapshots {
         }
         let is_wanted =
             || replica.raft.offers_snapshot() && replica.now < self.wanted_at + UNPULLED_LIMIT;
-        if self.newest.is_some() && replica.config.lean && !is_wanted() {
+        if self.newest.is_some() && replica.config.server_mode && !is_wanted() {
             self.retire_offered();
         }
     }
@@ -104,7 +104,7 @@ impl Snapshots {
         replica: &mut Replica,
     ) {
         // A peer that can send but not receive would keep a copy alive for good.
-        if replica.config.lean && !replica.raft.has_heard(from, UNPULLED_LIMIT) {
+        if replica.config.server_mode && !replica.raft.has_heard(from, UNPULLED_LIMIT) {
             return;
         }
         self.wanted_at = replica.now;

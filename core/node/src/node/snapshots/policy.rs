@@ -64,13 +64,13 @@ pub(super) struct Pace {
 
 /// Whether the tree is large enough for its snapshots to be rare and staggered.
 pub(in crate::node) fn is_large(replica: &Replica) -> bool {
-    replica.config.lean && replica.machine.tree.record_bytes() > replica.config.compact_bytes
+    replica.config.server_mode && replica.machine.tree.record_bytes() > replica.config.compact_bytes
 }
 
 /// A server saves every tree at the same pace. Lessons are slower, so that each part can be seen.
 pub(super) fn pace(replica: &Replica) -> Pace {
     let crawls = replica.config.has_planted_bug(Flaw::SmallSnapshotCrawls) && !is_large(replica);
-    if replica.config.lean && !crawls {
+    if replica.config.server_mode && !crawls {
         Pace {
             per_step: 8,
             in_flight: 32,
@@ -178,20 +178,23 @@ impl Snapshots {
             );
             deleted = stagger(deleted);
         }
-        if config.lean && deleted > least.max(tree) {
+        if config.server_mode && deleted > least.max(tree) {
             return Some(Trigger::Deletes);
         }
         if is_large(replica) && bytes * AMPLIFICATION < replica.machine.tree.record_bytes() {
             return None;
         }
         // Lessons and recorded runs rely on the paper's rule, which looks at the last snapshot.
-        let mut proportion = if config.lean {
+        let mut proportion = if config.server_mode {
             tree / 5 * 2
         } else {
             self.bytes
         };
         // Large values would rewrite the tree many times per second. The budget bounds their log.
-        if config.lean && self.budget != u64::MAX && bytes > entries.saturating_mul(LARGE_ENTRY) {
+        if config.server_mode
+            && self.budget != u64::MAX
+            && bytes > entries.saturating_mul(LARGE_ENTRY)
+        {
             proportion = proportion.max(tree.min(config.compact_bytes).saturating_mul(LARGE_LOGS));
         }
         if bytes > least.max(proportion) {
@@ -223,7 +226,7 @@ impl Snapshots {
 
     /// Like [`Self::needed_after`], but only for the peers that answer.
     fn catching_up_after(&self, replica: &Replica) -> Option<Index> {
-        let snapshot = if replica.config.lean {
+        let snapshot = if replica.config.server_mode {
             replica.machine.tree.record_bytes()
         } else {
             self.bytes

@@ -61,7 +61,8 @@ impl Raft {
         let needs = |peer: &Progress| {
             // A server also keeps it for a peer that is merely slow, because a snapshot would
             // disconnect its clients.
-            let is_streaming = self.config.lean && matches!(peer.stream, Stream::Replicate(_));
+            let is_streaming =
+                self.config.server_mode && matches!(peer.stream, Stream::Replicate(_));
             let after = peer
                 .resumes_after
                 .or(is_streaming.then_some(peer.matched))?;

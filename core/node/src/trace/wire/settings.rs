@@ -113,7 +113,7 @@ groups! {
 
     #[derive(Default)]
     struct Version3 {
-        lean: bool,
+        server_mode: bool,
     }
 
     #[derive(Default)]

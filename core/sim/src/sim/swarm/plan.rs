@@ -281,7 +281,7 @@ fn draw_options(node: &mut NodeConfig, rng: &mut Rng) {
     node.gives_way = rng.chance(500);
     node.spares_messages = rng.chance(500);
     node.read_only_mode = rng.chance(200);
-    node.lean = rng.chance(200);
+    node.server_mode = rng.chance(200);
     node.outage_grace = Span::from_ms([0, 2_000, 10_000][rng.between(0, 2) as usize]);
     // Simulated disks and links are slower than those of servers.
     if rng.chance(400) {
