@@ -1,6 +1,36 @@
 //! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a
-//! pipeline, odd numbers, what must survive a restart. The traps are numbered in
-//! docs/design-rules.md#protocol-traps.
+//! pipeline, odd numbers, what must survive a restart.
+//!
+//! Other ZooKeeper-compatible servers have broken each of the rules below. Test names such as
+//! `trap_6_...` and `traps_2_and_24_...`, here and in the core, refer to this list.
+//!
+//! 1. The handshake reply has the read-only byte only if the request had it.
+//! 2. A session is either resumed or truthfully reported as expired.
+//! 3. The reply to `addWatch` has a body, and `setWatches` is implemented.
+//! 4. Requests to a follower keep a session alive.
+//! 5. Creating and deleting children updates the parent's `pzxid` and `cversion`, and sequence
+//!    numbers come from the parent.
+//! 6. A recursive watch reports the path that changed.
+//! 7. Watch events and replies keep their order.
+//! 8. A failed `multi` changes nothing, and every `multi` in the log can be applied.
+//! 9. Requests that follow the close of their session fail the same way on every member.
+//! 10. A request carries the identities that its client had when it was sent, and `auth` entries in
+//!     an ACL expand to them.
+//! 11. Containers and TTL znodes show no ephemeral owner on the wire.
+//! 12. Xids may wrap around.
+//! 13. An unknown operation gets an error and ends only the connection.
+//! 14. Watches end with their connection, and are counted correctly.
+//! 15. A handshake with invalid values is still answered.
+//! 16. A snapshot carries the whole state, and installing one loses no watch.
+//! 17. A server checks at startup that its log has no gap.
+//! 18. A session with very many ephemeral znodes can be closed.
+//! 19. ZooKeeper's own znodes cannot be deleted.
+//! 20. Null data stays null and does not become empty.
+//! 21. Replicas compare digests of their state.
+//! 22. A server without a quorum closes its connections, unless read-only mode is on.
+//! 23. Timestamps come from the log, so they are the same on every member.
+//! 24. The latest connection of a session wins.
+//! 25. No request of a session runs after the session was reported as expired.
 
 mod budget;
 mod overload;

@@ -146,6 +146,9 @@ impl Lifecycle {
         } else if self.settings.peer_trust == PeerTrust::Authenticated
             && served != Served::WithOthers
         {
+            // The state outlasts restarts, so it is saved only on the word of an authenticated
+            // member at a known address, and only if this server has not been in a quorum with
+            // another since it started.
             self.amend(Output::Store, |own| own.forgotten = Some(commit));
             self.emit(Output::Tell(NodeInput::OldCopy));
             self.announce();

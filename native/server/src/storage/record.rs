@@ -43,6 +43,8 @@ impl Identity {
             clients: founder.clients.clone(),
         };
         let history = record.history();
+        // `Identity::record` keeps a stored record only if this reproduces the whole file, so a
+        // different choice of version would discard existing records.
         Self {
             format: if suits_old_releases(record) {
                 OLD_VERSION
