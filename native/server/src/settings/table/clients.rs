@@ -30,9 +30,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "connections",
         placeholder: "NUMBER",
         default: Preset::Is("20000"),
-        purpose: "Maximum number of concurrent client connections, or 0 for no limit.",
-        caution: "Connections over the limit are closed immediately. Each connection needs a file \
-                  descriptor. The same limit applies separately to HTTP requests in progress.",
+        purpose: "Maximum number of client connections, or 0 for no limit.",
+        caution: "Each needs a file descriptor. The same limit applies separately to HTTP requests \
+                  in progress.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.connections = limit(number)
         }),
@@ -41,10 +41,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "connections-per-address",
         placeholder: "NUMBER",
         default: Preset::Is("10000"),
-        purpose: "Maximum number of client connections per IP address, or 0 for no limit, like \
-                  ZooKeeper's maxClientCnxns.",
-        caution: "Connections over the limit are closed immediately. Clients behind the same NAT \
-                  share an address. The same limit applies separately to HTTP requests in progress.",
+        purpose: "Like --connections, but per IP address, as with ZooKeeper's maxClientCnxns.",
+        caution: "Clients behind the same NAT share an address.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.limits.connections_per_address = limit(number)
         }),
@@ -53,8 +51,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "login-ms",
         placeholder: "MS",
         default: Preset::Is("10000"),
-        purpose: "Time allowed for a new connection to open a session, in milliseconds.",
-        caution: "If it is too short, clients on slow networks cannot open a session.",
+        purpose: "Time allowed for a new connection to open a session.",
+        caution: "If it is too short, clients on slow networks cannot connect.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.limits.login = Duration::from_millis(ms)
         }),
@@ -63,10 +61,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "unsent-bytes",
         placeholder: "BYTES",
         default: Preset::Is("67108864"),
-        purpose: "Maximum bytes of replies and events buffered for one client.",
-        caution: "A client that falls further behind is disconnected but keeps its session. Its \
-                  largest reply does not count toward the limit. The memory budget limits the \
-                  sum for all clients.",
+        purpose: "Maximum bytes of replies and events buffered for one client, apart from its \
+                  largest reply.",
+        caution: "A client that falls further behind is disconnected but keeps its session.",
         value: Value::Size(&(0..=MAX_U32), |server, bytes| {
             server.limits.unsent_bytes = bytes as usize
         }),
@@ -76,7 +73,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NUMBER",
         default: Preset::Is("1000000"),
         purpose: "Maximum number of watches per connection, or 0 for no limit.",
-        caution: "A read that would set a watch over the limit fails with QUOTA_EXCEEDED.",
+        caution: "Further watches fail with QUOTA_EXCEEDED.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.watches_per_connection = number as u32
         }),
@@ -86,8 +83,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NUMBER",
         default: Preset::Is("100000"),
         purpose: "Maximum number of ephemeral znodes per session, or 0 for no limit.",
-        caution: "Writes that would create more fail with QUOTA_EXCEEDED. Concurrent writes may \
-                  exceed the limit slightly.",
+        caution: "Further ones fail with QUOTA_EXCEEDED. Concurrent writes may exceed the limit \
+                  slightly.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.ephemerals_per_session = number as u32
         }),
@@ -98,8 +95,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Is("10000"),
         purpose: "Maximum number of outstanding requests per connection, or 0 for no limit. A \
                   connection that exceeds it is closed.",
-        caution: "The server stops reading from a connection at 1000 outstanding requests, so \
-                  only a lower limit has any effect.",
+        caution: "The server stops reading at 1000, so only a lower limit has any effect.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.requests_per_connection = limit(number);
         }),
@@ -108,10 +104,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "requests-per-second",
         placeholder: "NUMBER",
         default: Preset::Is("0"),
-        purpose: "Maximum requests per second per identity on this server, or 0 for no limit. The \
-                  identity is the client's certificate name or SASL user, or else its IP address.",
-        caution: "Requests over the limit fail with THROTTLED_OP. Setting a limit makes reads \
-                  more expensive for the server. HTTP requests are counted separately.",
+        purpose: "Maximum requests per second on this server for each certificate name, SASL user \
+                  or else IP address, or 0 for no limit.",
+        caution: "Excess requests fail with THROTTLED_OP. A limit makes reads more expensive. HTTP \
+                  requests are counted separately.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.requests_per_second = number as u32
         }),
@@ -120,10 +116,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "request-bytes",
         placeholder: "BYTES",
         default: Preset::Is("1048575"),
-        purpose: "Maximum size of a request in bytes, like ZooKeeper's jute.maxbuffer.",
-        caution: "Larger requests are refused. A limit above 8 MiB \
-                  applies only to znode data. ZooKeeper clients cannot read a reply larger than \
-                  their own jute.maxbuffer.",
+        purpose: "Maximum size of a request, like ZooKeeper's jute.maxbuffer.",
+        caution: "A limit above 8 MiB applies only to znode data. ZooKeeper clients cannot read a \
+                  reply larger than their own jute.maxbuffer.",
         value: Value::Size(&(1..=MAX_REQUEST_BYTES as u64), |server, bytes| {
             server.node.request_bytes = bytes as u32;
         }),

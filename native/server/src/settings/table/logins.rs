@@ -11,8 +11,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Is("SHA-1"),
         purpose: "Hash function for the digest scheme, such as SHA-256 or SHA3-256.",
-        caution: "Use the same value on all members. ACL entries hashed with a different function \
-                  never match.",
+        caution: "Use the same value on all members: hashes from another function never match.",
         value: Value::Text(|server, name| {
             server.security.logins.schemes.algorithm = name.parse()?;
             Ok(())
@@ -22,9 +21,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "super-digest",
         placeholder: "USER:HASH",
         default: Preset::Off,
-        purpose: "Superuser that bypasses all ACLs, in the format printed by `otterkeeper acl \
-                  digest USER:PASSWORD`, or `@FILE`.",
-        caution: "This user can read and modify everything on this server.",
+        purpose: "Superuser that bypasses all ACLs, as printed by `otterkeeper acl digest \
+                  USER:PASSWORD`, or `@FILE`.",
+        caution: "This user can read and modify everything.",
         value: Value::Text(|server, digest| {
             let schemes = &mut server.security.logins.schemes;
             let is_file = digest.starts_with('@') && !schemes.algorithm.fits(digest);
@@ -46,18 +45,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "reconfig",
         placeholder: "",
         default: Preset::Is("false"),
-        purpose: "Allow ZooKeeper clients to change the cluster membership through this server, \
-                  if the ACL of /zookeeper/config permits it.",
-        caution: "A client with that permission can remove members.",
+        purpose: "Allow ZooKeeper's reconfig through this server.",
+        caution: "Any client that may write /zookeeper/config can then remove members.",
         value: Value::Flag(|server, on| server.node.reconfig = on),
     },
     Setting {
         name: "sasl-user",
         placeholder: "USER:PASSWORD",
         default: Preset::Off,
-        purpose: "User who can authenticate with SASL DIGEST-MD5. Repeat for each user.",
+        purpose: "User who can authenticate with SASL DIGEST-MD5.",
         caution: "Prefer the environment variable or `@FILE`, with one user per line: other users \
-                  of the machine may see the command line before the process hides it.",
+                  of the machine may briefly see the command line.",
         value: Value::List(|server, user| {
             if user.starts_with('@') {
                 let users = Secret::read(user)?;
@@ -73,7 +71,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Off,
         purpose: "SASL identity that bypasses all ACLs, as reported by `whoAmI`.",
-        caution: "This user can read and modify everything on this server.",
+        caution: "This user can read and modify everything.",
         value: Value::List(|server, name| {
             if name.is_empty() {
                 return Err("is empty".into());
@@ -86,7 +84,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "sasl-allow-failed",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Keep a client connected, without a SASL identity, if its SASL login fails.",
+        purpose: "Keep a client connected, without a SASL identity, if its login fails.",
         caution: "Has no effect if --enforce-auth includes sasl.",
         value: Value::Switch(|server, on| server.security.logins.keeps_failed = on),
     },
@@ -94,10 +92,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "kerberos-keytab",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Keytab that contains the key for --kerberos-principal. Enables SASL \
-                  authentication with Kerberos.",
-        caution: "Requires the MIT Kerberos library libgssapi_krb5.so.2. The keytab is reread for \
-                  each login.",
+        purpose: "Keytab with the key for --kerberos-principal, reread for each login. Enables \
+                  Kerberos.",
+        caution: "Requires the MIT Kerberos library libgssapi_krb5.so.2.",
         value: Value::Path(|server, file| server.security.logins.keytab = Some(file)),
     },
     Setting {
@@ -105,8 +102,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Off,
         purpose: "Kerberos principal of this server, usually zookeeper/HOST@REALM.",
-        caution: "Clients request a ticket for the host name they connect to; tickets for other \
-                  principals are refused.",
+        caution: "Clients request a ticket for the host name they connect to, which must match.",
         value: Value::Text(|server, name| {
             server.security.logins.principal = Some(name.to_owned());
             Ok(())
@@ -116,8 +112,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "kerberos-config",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Path of the krb5.conf to use instead of KRB5_CONFIG or /etc/krb5.conf.",
-        caution: "Its default realm determines which principals the DEFAULT rule maps.",
+        purpose: "The krb5.conf to use instead of KRB5_CONFIG or /etc/krb5.conf.",
+        caution: "The DEFAULT rule maps principals of its default realm.",
         value: Value::Path(|server, file| server.security.logins.krb5_conf = Some(file)),
     },
     Setting {
@@ -153,8 +149,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Off,
         purpose: "Name of this cluster for the ensemble scheme, or `*` to accept any name.",
-        caution: "A client that specifies a different name is disconnected. Clients that specify \
-                  no name are accepted.",
+        caution: "A client that specifies a different name is disconnected; one that specifies \
+                  none is accepted.",
         value: Value::List(|server, name| {
             server
                 .security
@@ -169,9 +165,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "enforce-auth",
         placeholder: "SCHEME",
         default: Preset::Off,
-        purpose: "Serve only clients that have authenticated with this scheme: digest, sasl, x509 \
-                  or ip. If several schemes are listed, any one is sufficient.",
-        caution: "A client that sends requests before authenticating is disconnected.",
+        purpose: "Serve only clients that have authenticated with one of these schemes: digest, \
+                  sasl, x509 or ip.",
+        caution: "Others are disconnected when they send a request.",
         value: Value::List(|server, scheme| {
             if !["digest", "sasl", "x509", "ip"].contains(&scheme) {
                 return Err(format!("{scheme} is not digest, sasl, x509 or ip"));

@@ -18,8 +18,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NUMBER",
         default: Preset::Required,
         purpose: "ID of this member, unique within the cluster.",
-        caution: "Once a data directory has joined a cluster, the server refuses to start with a \
-                  different ID.",
+        caution: "It cannot change once the data directory has joined a cluster.",
         value: Value::Number(&(0..=NodeId::MAX_SERVER_ID), |server, id| {
             server.node.id = NodeId::of_server(id)
         }),
@@ -28,26 +27,24 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "data",
         placeholder: "DIR",
         default: Preset::Required,
-        purpose: "Directory for this member's log, snapshots and identity. Created if it does not \
-                  exist.",
-        caution: "The server refuses to start if the directory contains unrelated files or \
-                  belongs to another member.",
+        purpose: "Directory for this member's log, snapshots and identity, created if necessary.",
+        caution: "It must not contain unrelated files or another member's data.",
         value: Value::Path(|server, path| server.data = path),
     },
     Setting {
         name: "listen",
         placeholder: "HOST:PORT",
         default: Preset::Is("127.0.0.1:8080"),
-        purpose: "Address to listen on for HTTP, WebSockets and the other members.",
-        caution: "With a loopback address, members and clients on other machines cannot connect.",
+        purpose: "Address for HTTP, WebSockets and the other members.",
+        caution: "Other machines cannot reach a loopback address.",
         value: Value::Address(|server, address| server.listen = address),
     },
     Setting {
         name: "zk-listen",
         placeholder: "HOST:PORT",
         default: Preset::Is("127.0.0.1:2181"),
-        purpose: "Address to listen on for ZooKeeper clients, or `off`.",
-        caution: "With a loopback address, clients on other machines cannot connect.",
+        purpose: "Address for ZooKeeper clients, or `off`.",
+        caution: "Other machines cannot reach a loopback address.",
         value: Value::Text(|server, address| {
             server.zk_listen = match address {
                 "off" => None,
@@ -60,9 +57,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-tls",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "TLS mode of --zk-listen: off, optional or required. A server with a certificate \
-                  requires TLS by default, unless --allow-plain includes `clients`.",
-        caution: "Plaintext traffic can be read and modified in transit.",
+        purpose: "TLS mode of --zk-listen: off, optional or required. A certificate makes it \
+                  required by default, unless --allow-plain includes `clients`.",
+        caution: "Plaintext can be read and modified in transit.",
         value: Value::Text(|server, word| {
             server.security.zk_tls = Some(match word {
                 "off" => PortTls::Off,
@@ -77,20 +74,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-tls-listen",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address of a second, TLS-only port for ZooKeeper clients, like ZooKeeper's \
-                  secureClientPort.",
-        caution: "Requires --tls-cert and --tls-key.",
+        purpose: "Second, TLS-only address for ZooKeeper clients, like secureClientPort.",
+        caution: "Requires --tls-cert.",
         value: Value::Address(|server, address| server.zk_tls_listen = Some(address)),
     },
     Setting {
         name: "zk-listen-backlog",
         placeholder: "NUMBER",
         default: Preset::Off,
-        purpose: "Maximum number of connections that wait to be accepted on each port for \
-                  ZooKeeper clients, like ZooKeeper's clientPortListenBacklog. By default, every \
-                  port asks for 65535.",
-        caution: "The system lowers it to its own limit: net.core.somaxconn on Linux. If it is \
-                  too low, clients that reconnect together lose seconds.",
+        purpose: "Maximum number of connections that wait to be accepted on each ZooKeeper port; \
+                  by default 65535.",
+        caution: "Linux lowers it to net.core.somaxconn. If it is too low, clients that reconnect \
+                  together lose seconds.",
         value: Value::Number(&(1..=i32::MAX as u64), |server, number| {
             server.zk_listen_backlog = i32::try_from(number).ok()
         }),
@@ -99,10 +94,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-advertise",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address to advertise to ZooKeeper clients in /zookeeper/config. Some clients \
-                  use the addresses listed there instead of their own connection string.",
-        caution: "Addresses are published once every voter has one. If they are unreachable, \
-                  clients that use them lose access to the cluster.",
+        purpose: "Address to publish for ZooKeeper clients in /zookeeper/config, once every voter \
+                  has one.",
+        caution: "Some clients use these addresses instead of their own, and lose the cluster if \
+                  they are unreachable.",
         value: Value::Text(|server, address| {
             let address = host_port(address)?;
             if is_any(&address) {
@@ -118,9 +113,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-config-entry",
         placeholder: "PORT;HOST:PORT",
         default: Preset::Off,
-        purpose: "Election port and client address to publish for this server in \
-                  /zookeeper/config. With --zoo-cfg, they come from the server.N line.",
-        caution: "Works like --zk-advertise, which takes precedence.",
+        purpose: "Election port and client address to publish in /zookeeper/config, as in a \
+                  server.N line.",
+        caution: "--zk-advertise takes precedence.",
         value: Value::Text(|server, entry| {
             let parts = entry.split_once(';');
             let parts = parts.and_then(|(port, address)| Some((port.parse().ok()?, address)));
@@ -136,10 +131,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "ID=URL",
         default: Preset::Off,
         purpose: "A cluster member, as ID=ws://HOST:PORT. Repeat for every member, or omit for a \
-                  single-member cluster. An empty server waits to be added if it is not listed or \
-                  the cluster already exists.",
-        caution: "A new cluster forms only when all listed servers are running, are empty and \
-                  have the same list.",
+                  single-member cluster.",
+        caution: "A new cluster forms only when all listed servers are running, are empty and have \
+                  the same list. Any other empty server waits to be added.",
         value: Value::List(|server, peer| {
             let (id, address) =
                 parse_peer(peer).ok_or_else(|| format!("{peer} is not ID=ws://HOST:PORT"))?;
@@ -157,18 +151,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BOOL",
         default: Preset::Is("false"),
         purpose: "Never form a new cluster; wait to be added with `otterkeeper cluster add`.",
-        caution: "Without --peer, the server cannot announce itself, so `cluster add` needs its \
-                  address.",
+        caution: "Without --peer, `cluster add` needs the server's address.",
         value: Value::Switch(|server, joins| server.joins = joins),
     },
     Setting {
         name: "cluster-id",
         placeholder: "ID",
         default: Preset::Off,
-        purpose: "ID of the only cluster that this server may belong to. With it, an empty server \
-                  never founds a cluster. Each server logs the ID when it joins.",
-        caution: "A restore, a recovery or an import creates a cluster with a new ID, so the \
-                  setting must then be changed on every server.",
+        purpose: "ID of the only cluster that this server may belong to, as logged when it joins. \
+                  With it, an empty server never founds a cluster.",
+        caution: "A restore, a recovery or an import creates a new ID, so change it on every \
+                  server.",
         value: Value::Text(|server, text| {
             let id = text
                 .to_owned()
@@ -182,8 +175,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "discovery-ms",
         placeholder: "MS",
         default: Preset::Is("1000"),
-        purpose: "How long an empty server listens for an existing cluster before it founds a new \
-                  one, in milliseconds. With --auto-join, it is at least 2000.",
+        purpose: "How long an empty server listens for an existing cluster before it founds one; \
+                  at least 2000 with --auto-join.",
         caution: "If it is too short, a member that has lost its disk can briefly serve an empty \
                   tree, unless --cluster-id is set.",
         value: Value::Number(&(0..=DAY_MS), |server, ms| {
@@ -194,8 +187,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "learner",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Like --join, but ask to be added as a learner (a non-voting member).",
-        caution: "Does not change the role of an existing member.",
+        purpose: "Like --join, but ask to be added as a non-voting member.",
+        caution: "An existing member keeps its role.",
         value: Value::Switch(|server, is_on| {
             server.is_learner = is_on;
             server.joins |= is_on;
@@ -205,8 +198,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "advertise",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address to advertise to the other members. Takes precedence over this member's \
-                  --peer entry and over --listen.",
+        purpose: "Address to advertise to the other members, instead of this member's --peer entry \
+                  or --listen.",
         caution: "Required if --listen is 0.0.0.0 and this server is not in --peer.",
         value: Value::Text(|server, address| {
             let address = host_port(address)?;
@@ -224,7 +217,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BOOL",
         default: Preset::Is("false"),
         purpose: "Automatically add empty servers and replace members that have lost their disks. \
-                  Must be set on both the leader and the empty server.",
+                  Set it on all servers.",
         caution: "Requires --member-secret or --member-ca. Anyone with those credentials can add \
                   voters.",
         value: Value::Switch(|server, is_on| server.auto_join = is_on),
@@ -233,10 +226,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "replace-after-ms",
         placeholder: "MS",
         default: Preset::Is("30000"),
-        purpose: "How long a member must be unreachable, in milliseconds, before --auto-join \
-                  replaces it with an empty server that has the same ID.",
-        caution: "If it is too short, a server started with the wrong --id can displace a member \
-                  that is only restarting.",
+        purpose: "How long a member must be unreachable before --auto-join replaces it.",
+        caution: "If it is too short, a server with the wrong --id can displace a restarting \
+                  member.",
         value: Value::Number(&(1_000..=DAY_MS), |server, ms| {
             server.replace_after = Duration::from_millis(ms);
         }),
@@ -245,11 +237,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "host-name",
         placeholder: "NAME",
         default: Preset::Off,
-        purpose: "Additional host name that browsers may use to reach this server. IP addresses, \
-                  private names such as localhost or *.internal, and the names in --listen and \
-                  this member's --peer entry are always allowed.",
-        caution: "Browser requests for other names are refused, to prevent DNS rebinding. So \
-                  are reads by HTTP libraries that send Accept-Encoding, as browsers do.",
+        purpose: "Host name that browsers may use for this server, in addition to IP addresses, \
+                  private names such as *.internal, and its names in --listen and --peer.",
+        caution: "Other names are refused to prevent DNS rebinding, also for HTTP libraries that \
+                  send Accept-Encoding.",
         value: Value::List(|server, name| {
             server.host_names.push(name.to_owned());
             Ok(())
@@ -261,8 +252,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "Origin whose pages may use the WebSocket and the HTTP API, such as \
                   https://app.example:3000.",
-        caution: "Those pages can do whatever a program on their visitor's machine can, so set \
-                  ACLs and --admin-token too.",
+        caution: "They can do whatever a program on their visitor's machine can, so set ACLs and \
+                  --admin-token too.",
         value: Value::List(|server, origins| {
             for text in origins.split(',') {
                 server.security.allowed_origins.push(origin(text)?);
@@ -274,9 +265,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "four-letter-words",
         placeholder: "LIST",
         default: Preset::Is("envi,isro,mntr,ruok,srvr,stat"),
-        purpose: "Comma-separated list of ZooKeeper four-letter words to enable, or `*` for all.",
-        caution: "Some words outside the default list let any client that can connect list \
-                  sessions and paths, or reset statistics.",
+        purpose: "Comma-separated ZooKeeper four-letter words to enable, or `*` for all.",
+        caution: "Some words let any client list sessions and paths, or reset statistics.",
         value: Value::Text(|server, list| {
             server.words = four_letter_words::Allowed::parse(list);
             Ok(())
@@ -287,9 +277,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "open-commands",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Serve all read-only /commands regardless of --four-letter-words, as ZooKeeper's \
-                  AdminServer does.",
-        caution: "Some commands list sessions and paths. --admin-only still applies.",
+        purpose: "Serve all read-only /commands regardless of --four-letter-words, as ZooKeeper \
+                  does.",
+        caution: "Some list sessions and paths. --admin-only still applies.",
         value: Value::Switch(|server, on| server.words.open_commands(on)),
     },
 ];

@@ -11,16 +11,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "This server's certificate in PEM format, followed by any intermediate \
                   certificates. Enables TLS on both ports and between members.",
-        caution: "Clients reject a certificate that does not cover the host name or address they \
-                  connect to. The file is reloaded when it changes.",
+        caution: "It must cover the host name or address that clients use. The file is reloaded \
+                  when it changes.",
         value: Value::Path(|server, file| server.security.certificate = Some(file)),
     },
     Setting {
         name: "tls-key",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Private key for --tls-cert, in PEM format. To use a PKCS12 or JKS key store, \
-                  pass it to both settings.",
+        purpose: "Private key for --tls-cert, in PEM format. Pass a PKCS12 or JKS key store to \
+                  both settings.",
         caution: "Anyone who can read the key can impersonate this server.",
         value: Value::Path(|server, file| server.security.key = Some(file)),
     },
@@ -28,8 +28,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-key-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password for --tls-key and --tls-cert, if they are a key store or the key is \
-                  encrypted.",
+        purpose: "Password for --tls-key and --tls-cert, if they are encrypted.",
         caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| server.security.passwords.key = Some(secret)),
     },
@@ -37,9 +36,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-key-store",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Certificate and key to present on the ZooKeeper client ports instead of \
-                  --tls-cert, in a single PEM, PKCS12 or JKS file.",
-        caution: "The file must contain exactly one key.",
+        purpose: "PEM, PKCS12 or JKS file with the certificate and key for the ZooKeeper ports, \
+                  instead of --tls-cert.",
+        caution: "It must contain exactly one key.",
         value: Value::Path(|server, file| server.security.zk_key_store = Some(file)),
     },
     Setting {
@@ -56,8 +55,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-ca",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "CA certificates for verifying clients, in PEM format. The subject of a client's \
-                  certificate becomes its identity in the x509 scheme.",
+        purpose: "CA certificates for verifying clients. A client's subject becomes its identity \
+                  in the x509 scheme.",
         caution: "These CAs control which identities clients can claim.",
         value: Value::Path(|server, file| server.security.authorities = Some(file)),
     },
@@ -65,7 +64,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-ca-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password for --tls-ca, if it is a PKCS12 or JKS trust store.",
+        purpose: "Password for --tls-ca, if it is a trust store.",
         caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| server.security.passwords.authorities = Some(secret)),
     },
@@ -73,9 +72,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-client-auth",
         placeholder: "WORD",
         default: Preset::Is("want"),
-        purpose: "Whether to ask clients for a certificate: none, want or need, as in ZooKeeper.",
-        caution: "With `need`, clients without a certificate can access only /healthz and \
-                  /readyz.",
+        purpose: "Whether to ask clients for a certificate: none, want or need.",
+        caution: "With `need`, clients without one can access only /healthz and /readyz.",
         value: Value::Text(|server, word| {
             server.security.client_certificates = match word {
                 "none" => ClientCertificates::None,
@@ -90,11 +88,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "allow-plain",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "Who may connect without TLS even though this server has a certificate: clients, \
-                  members-with-secret or members. With `members`, members do not need a secret \
-                  or a certificate either.",
-        caution: "Intended for migrating a running cluster to TLS. Plaintext traffic can be read \
-                  and modified in transit.",
+        purpose: "Who may connect without TLS while a cluster migrates to it: clients, \
+                  members-with-secret or members. With `members`, they need no secret or \
+                  certificate either.",
+        caution: "Plaintext can be read and modified in transit.",
         value: Value::List(|server, word| {
             match word {
                 "clients" => server.security.allows_plain_clients = true,
@@ -113,8 +110,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-secret",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Shared secret that members use to authenticate each other. Must be the same on \
-                  all members. `@FILE` reads it from a file.",
+        purpose: "Secret that all members share to authenticate each other, or `@FILE`.",
         caution: "Without this or --member-ca, anyone who can reach --listen can impersonate a \
                   member and modify any data.",
         value: Value::Secret(|server, secret| server.security.member_secret = Some(secret)),
@@ -123,9 +119,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "accept-member-secret",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "File with another secret to accept from members, so that --member-secret can \
-                  be changed by rolling restarts.",
-        caution: "The old secret keeps working until you remove it here.",
+        purpose: "File with another secret to accept, while --member-secret is being changed.",
+        caution: "It works until you remove it here.",
         value: Value::List(|server, file| {
             server.security.other_member_secrets.push(secret_in(file)?);
             Ok(())
@@ -135,8 +130,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-ca",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "CA certificates, in PEM format, of authorities that issue certificates only to \
-                  members. Members then authenticate each other with their --tls-cert.",
+        purpose: "Certificates of CAs that sign only for members, which then authenticate each \
+                  other with their --tls-cert.",
         caution: "Anyone with a certificate from these CAs can impersonate a member.",
         value: Value::Path(|server, file| server.security.member_authorities = Some(file)),
     },
@@ -144,7 +139,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-ca-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password for --member-ca, if it is a PKCS12 or JKS trust store.",
+        purpose: "Password for --member-ca, if it is a trust store.",
         caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| {
             server.security.passwords.member_authorities = Some(secret)
@@ -154,18 +149,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-verify-host",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Accept a member's certificate only if it matches the member's IP address or \
-                  host name, like ZooKeeper's ssl.quorum.hostnameVerification.",
-        caution: "The name of a connecting member is looked up by reverse DNS, so members behind \
-                  NAT also need --member-verify-incoming=false.",
+        purpose: "Accept a member's certificate only if it matches the member's IP address or host \
+                  name.",
+        caution: "Incoming connections are checked by reverse DNS, so members behind NAT need \
+                  --member-verify-incoming=false.",
         value: Value::Switch(|server, is_on| server.security.verifies_member_hosts = is_on),
     },
     Setting {
         name: "member-verify-incoming",
         placeholder: "BOOL",
         default: Preset::Is("true"),
-        purpose: "Apply --member-verify-host to incoming connections too, like ZooKeeper's \
-                  ssl.quorum.clientHostnameVerification.",
+        purpose: "Apply --member-verify-host to incoming connections too.",
         caution: "If it is off, any certificate from --member-ca can connect as a member.",
         value: Value::Switch(|server, is_on| server.security.skips_incoming_hosts = !is_on),
     },
@@ -173,10 +167,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-token",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Token that HTTP requests must present to change the membership or download a \
-                  backup or recording. `@FILE` reads it from a file. Client commands accept a \
-                  flag and a variable of the same name.",
-        caution: "Without this, --admin-cert or --admin-listen, anyone who can reach --listen can \
+        purpose: "Token that administrators must present, or `@FILE`. Client commands have the \
+                  same flag and variable.",
+        caution: "Without this, --admin-cert or --admin-listen, anyone on a member's machine can \
                   remove members.",
         value: Value::Secret(|server, secret| server.security.admin_token = Some(secret)),
     },
@@ -185,7 +178,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "@FILE",
         default: Preset::Off,
         purpose: "File with another token to accept, while --admin-token is being changed.",
-        caution: "The old token keeps working until you remove it here.",
+        caution: "It works until you remove it here.",
         value: Value::List(|server, file| {
             let secret = secret_in(file)?;
             secret.token()?;
@@ -197,11 +190,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-cert",
         placeholder: "SUBJECT",
         default: Preset::Off,
-        purpose: "Subject of a client certificate that grants administrator access, which \
-                  bypasses all ACLs.",
-        caution: "Write it as `otterkeeper whoami` prints it, for example CN=ann,O=otter. In the \
-                  environment variable, commas separate subjects, so put a subject that contains \
-                  commas in the configuration file.",
+        purpose: "Subject of a client certificate that grants administrator access and bypasses \
+                  all ACLs.",
+        caution: "Write it as `otterkeeper whoami` prints it, such as CN=ann,O=otter. Commas \
+                  separate subjects in the environment variable, so put such a subject in the \
+                  configuration file.",
         value: Value::List(|server, subject| {
             server.security.admin_certificates.push(subject.to_owned());
             Ok(())
@@ -211,8 +204,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-listen",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address of a second HTTP port. Administrative requests are then accepted only \
-                  on this port. Set it on all members.",
+        purpose: "Address of a second HTTP port, the only one that then accepts administration. \
+                  Set it on all members.",
         caution: "Without --admin-token or --admin-cert, anyone who can reach this port is an \
                   administrator.",
         value: Value::Address(|server, address| server.security.admin_listen = Some(address)),
@@ -221,10 +214,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "local-clients-only",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Serve znodes on --listen only to clients on this machine, and status and administration only \
-                  to the members' machines. Requests with --admin-token or a member's certificate are exempt.",
-        caution: "Clients are recognized by their source address, so a proxy on this machine makes all of its \
-                  clients local.",
+        purpose: "On --listen, serve znodes only to this machine, and status and administration \
+                  only to the members' machines, unless a request has --admin-token or a member's \
+                  certificate.",
+        caution: "A proxy on this machine makes all of its clients local.",
         value: Value::Switch(|server, is_on| server.security.local_clients_only = is_on),
     },
     Setting {
@@ -232,8 +225,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "HOST:PORT",
         default: Preset::Off,
         purpose: "Address of a port that serves only /commands, like ZooKeeper's AdminServer.",
-        caution: "This port does not require TLS. If it is already in use, the server logs a \
-                  warning and runs without it.",
+        caution: "It does not require TLS. If it is in use, the server warns and runs without it.",
         value: Value::Address(|server, address| server.commands_listen = Some(address)),
     },
     Setting {
@@ -241,15 +233,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "HOST:PORT",
         default: Preset::Off,
         purpose: "Address of a port that serves only /metrics, like ZooKeeper's Prometheus provider.",
-        caution: "This port does not require TLS.",
+        caution: "It does not require TLS.",
         value: Value::Address(|server, address| server.metrics_listen = Some(address)),
     },
     Setting {
         name: "admin-only",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "Information to restrict to administrators, both over HTTP and through \
-                  four-letter words: metrics, page or status.",
+        purpose: "What to restrict to administrators, over HTTP and in four-letter words: metrics, \
+                  page or status.",
         caution: "Monitoring systems then need the token too.",
         value: Value::List(|server, word| {
             server.security.closed.push(match word {

@@ -17,8 +17,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "forget-old-copy",
         placeholder: "ENTRY",
         default: Preset::Off,
-        purpose: "Lets a member in the state old-copy vote again with the data that it has. The \
-                  value is the entry that its log and `otterkeeper doctor` name.",
+        purpose: "Let a member in the state old-copy vote again with its data. The value is the \
+                  entry that its log and `otterkeeper doctor` name.",
         caution: "If the directory really is an old copy, acknowledged writes may be lost.",
         value: Value::Number(&(0..=u64::MAX), |server, entry| {
             server.forget_old_copy = Some(Index(entry))
@@ -28,10 +28,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "memory-bytes",
         placeholder: "BYTES",
         default: Preset::Off,
-        purpose: "Memory that this member may use, such as `2GiB`: at least 128 MiB, or 0 for no \
-                  limit. Writes that grow the tree are refused once it needs about a quarter of \
-                  that. If unset, the container's limit or the machine's memory applies, but only \
-                  causes warnings in an upgraded, restored or imported cluster.",
+        purpose: "Memory that this member may use: at least 128 MiB, or 0 for no limit. The tree \
+                  may fill about a quarter of it. The default is the container's limit or the \
+                  machine's memory, which only causes warnings in an upgraded, restored or \
+                  imported cluster.",
         caution: "The lowest value among the voters limits the tree. A small budget also lowers \
                   --flight-bytes and --keep-bytes.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {
@@ -42,10 +42,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "scrub-interval",
         placeholder: "DURATION",
         default: Preset::Is("1m"),
-        purpose: "Pause between two passes in which the member rereads its files, at up to 4 MiB/s, \
-                  and replaces damaged ones. Below `8s`, it reads the log's unused space faster. \
-                  `0s` disables this.",
-        caution: "Damage that is not found before the next restart keeps the member from starting.",
+        purpose: "Pause between passes that reread the member's files, at up to 4 MiB/s, and \
+                  replace damaged ones. Below `8s`, unused log space is read faster; `0s` disables \
+                  this.",
+        caution: "Undetected damage keeps the member from restarting.",
         value: Value::Text(|server, text| {
             let wrong = |_| format!("{text} is not a duration, such as 30s or 1h");
             server.scrub_interval = humantime::parse_duration(text).map_err(wrong)?;
@@ -56,12 +56,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "compact-bytes",
         placeholder: "BYTES",
         default: Preset::Is("33554432"),
-        purpose: "Log size in bytes that triggers a snapshot, provided that the log is also \
-                  larger than both 40 % of the tree and twice --keep-bytes. When writes \
-                  are infrequent, a quarter of this size can trigger one. Within the memory \
-                  budget, large values may grow the log to eight times this size.",
-        caution: "Low values keep the disk busy with snapshots; high values use more memory and \
-                  slow down startup.",
+        purpose: "Log size that triggers a snapshot, if the log also exceeds 40 % of the tree and \
+                  twice --keep-bytes. A quiet server needs only a quarter of it, and large values \
+                  may grow the log to eight times as much, within the memory budget.",
+        caution: "A low setting keeps the disk busy; a high one uses more memory and slows down \
+                  startup.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.node.compact_bytes = bytes
         }),
@@ -70,9 +69,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "compact-entries",
         placeholder: "NUMBER",
         default: Preset::Is("1000000"),
-        purpose: "Number of log entries that triggers a snapshot. If the tree is larger than \
-                  --compact-bytes, the log must also reach a third of the tree's size.",
-        caution: "Low values keep the disk busy with snapshots; high values slow down startup.",
+        purpose: "Number of log entries that triggers a snapshot. A tree larger than \
+                  --compact-bytes also needs a log of a third of its size.",
+        caution: "Low values keep the disk busy; high values slow down startup.",
         value: Value::Number(&(0..=u64::MAX), |server, number| {
             server.node.compact_entries = number
         }),
@@ -81,9 +80,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "keep-entries",
         placeholder: "NUMBER",
         default: Preset::Is("10000"),
-        purpose: "Number of log entries to retain from before a snapshot, so that slow followers \
-                  can catch up.",
-        caution: "A follower that needs older entries is sent the full snapshot.",
+        purpose: "Number of log entries to retain from before a snapshot, for slow followers.",
+        caution: "A follower that needs older ones is sent the full snapshot.",
         value: Value::Number(&(0..=u64::MAX), |server, number| {
             server.node.keep_entries = number
         }),
@@ -92,9 +90,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "keep-bytes",
         placeholder: "BYTES",
         default: Preset::Is("12582912"),
-        purpose: "Maximum total size in bytes of the log entries retained by --keep-entries.",
-        caution: "With low values, slow followers are sent full snapshots; high values use more \
-                  memory.",
+        purpose: "Maximum total size of the entries retained by --keep-entries.",
+        caution: "High values use more memory.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.node.keep_bytes = bytes
         }),
@@ -103,22 +100,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "disk-reserve-bytes",
         placeholder: "BYTES",
         default: Preset::Is("134217728"),
-        purpose: "Disk space to keep free in addition to what the next snapshot needs. While \
-                  fewer than a majority of the voters have that much, clients can only read and \
-                  delete.",
-        caution: "If it is too low, sessions and snapshots can fill the disk, and the server then \
-                  waits for free space.",
+        purpose: "Disk space to keep free in addition to what the next snapshot needs. Unless a \
+                  majority of the voters has that much, clients can only read and delete.",
+        caution: "If it is too low, sessions and snapshots can fill the disk.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| server.disk_reserve = bytes),
     },
     Setting {
         name: "flight-bytes",
         placeholder: "BYTES",
         default: Preset::Is("67108864"),
-        purpose: "Memory for the flight recorder, which keeps the last few minutes of elections, \
-                  messages and log indexes, without their data. `otterkeeper flight save` \
-                  collects the recordings. 0 disables the recorder.",
-        caution: "If it is too low, a busy server keeps only the last few seconds before an \
-                  incident.",
+        purpose: "Memory for the recording that `otterkeeper flight save` collects, or 0 to \
+                  disable it.",
+        caution: "If it is too low, a busy server keeps only a few seconds.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.flight_bytes = bytes;
             server.node.notes = bytes != 0;
@@ -128,8 +121,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "backup-dir",
         placeholder: "DIR",
         default: Preset::Off,
-        purpose: "Directory where this member saves a backup every --backup-interval. Created if \
-                  it does not exist.",
+        purpose: "Directory for a backup every --backup-interval, created if necessary.",
         caution: "Must be outside --data, and should be on a different disk. Backups contain all \
                   data, regardless of ACLs.",
         value: Value::Path(|server, path| server.backups.directory = Some(path)),
@@ -138,7 +130,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "backup-interval",
         placeholder: "DURATION",
         default: Preset::Is("24h"),
-        purpose: "Interval between backups to --backup-dir, such as `30m` or `6h`.",
+        purpose: "Interval between backups, such as `30m` or `6h`.",
         caution: "A restore loses everything written since the last backup.",
         value: Value::Text(|server, text| server.backups.set_interval(text)),
     },
@@ -147,8 +139,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NUMBER",
         default: Preset::Is("7"),
         purpose: "Number of this member's backups to keep in --backup-dir.",
-        caution: "The directory needs space for one extra backup, because the oldest is deleted \
-                  only after a new one has been verified.",
+        caution: "It needs space for one more, because the oldest is deleted only after a new one \
+                  is verified.",
         value: Value::Number(&(1..=100_000), |server, number| {
             server.backups.keep = number as usize
         }),
@@ -158,9 +150,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "FILE",
         default: Preset::Off,
         purpose: "File that logs every client write and administrative request, in ZooKeeper's \
-                  audit format. The server reopens it on SIGHUP, for log rotation.",
-        caution: "Every write adds a line. If the disk cannot keep up, lines are dropped and \
-                  counted.",
+                  audit format. SIGHUP reopens it.",
+        caution: "If the disk cannot keep up, lines are dropped and counted.",
         value: Value::Path(|server, file| server.audit_log = Some(file)),
     },
     Setting {
@@ -168,7 +159,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "LEVEL",
         default: Preset::Is("info"),
         purpose: "Minimum severity to log: error, warn, info, debug or trace.",
-        caution: "The debug level is verbose: it logs many of the node's internal steps.",
+        caution: "The debug level is verbose.",
         value: Value::Text(|server, level| {
             let known = ["error", "warn", "info", "debug", "trace"];
             let level = known.contains(&level).then(|| level.parse().ok()).flatten();

@@ -12,8 +12,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BOOL",
         default: Preset::Is("false"),
         purpose: "In a settings file: refuse to start if a flag or a variable contradicts the \
-                  file, or if --zoo-cfg is set.",
-        caution: "Flags and variables can still add settings that the file does not have.",
+                  file, or --zoo-cfg is set.",
+        caution: "They can still add other settings.",
         // It takes effect when the sources are merged.
         value: Value::Switch(|_, _| {}),
     },
@@ -47,10 +47,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "import-once",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "File that permits the import. The server deletes it when it joins a cluster. \
-                  Once it is gone, an empty server neither imports nor founds a cluster.",
-        caution: "Without this setting, servers that all lose their data import ZooKeeper's old \
-                  files again.",
+        purpose: "File that permits the import, and is deleted when the server joins a cluster. An \
+                  empty server then neither imports nor founds one.",
+        caution: "Without it, servers that all lose their data import ZooKeeper's old files again.",
         value: Value::Path(|server, path| server.import_once = Some(path)),
     },
     Setting {
@@ -74,8 +73,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zookeeper-observer",
         placeholder: "ID=HOST:PORT",
         default: Preset::Off,
-        purpose: "An observer of the ensemble, which becomes a learner when it is swapped.",
-        caution: "An observer that is not listed waits for `otterkeeper cluster add`.",
+        purpose: "An observer, which becomes a learner when it is swapped.",
+        caution: "Unlisted ones wait for `otterkeeper cluster add`.",
         value: Value::List(|server, text| {
             let (id, address) = text
                 .split_once('=')
