@@ -1,6 +1,6 @@
 //! Scenarios that are played with a few buttons: the ZooKeeper scenes and the challenges.
 //!
-//! Their files are lessons to the core. `begin` lines set the cluster up, with one intervention
+//! The core parses their files as lessons. `begin` lines set the cluster up, with one intervention
 //! each, and a challenge is solved when the checks of its steps have held, one step after the
 //! other. What only the page needs is in comments:
 //!
@@ -92,12 +92,13 @@ impl Board {
         matches!(self.key().split_once('-'), Some(("rule", _)))
     }
 
-    /// The key of the visitor's best score. Browsers may still have finished steps at `rule-NAME`.
+    /// The storage key of the visitor's best score. It starts with `challenge-` for rules too,
+    /// because browsers may still have finished steps stored at `rule-NAME`.
     pub fn score_key(&self) -> String {
         format!("challenge-{}", self.name())
     }
 
-    /// The number of moves to beat. The solution does.
+    /// The number of moves to beat: one more than the solution needs.
     pub const fn par(&self) -> u64 {
         self.solution.len() as u64 + 1
     }
@@ -125,7 +126,7 @@ impl Button {
         })
     }
 
-    /// The key of its label.
+    /// The translation key of the button's label.
     pub fn key(&self) -> String {
         format!("move-{}", self.name)
     }

@@ -36,11 +36,11 @@ const EXPLAIN_BYTES: u64 = 32 << 10;
 /// Clients from this number on belong to the workload.
 pub(crate) const WORKLOAD: u32 = 1_000;
 
-/// A cluster without faults, whose workload rests.
+/// A cluster without faults, whose workload is idle.
 pub fn plain(nodes: u8) -> SimSettings {
     let mut config = SimSettings::new(nodes);
     config.node.explain_bytes = EXPLAIN_BYTES;
-    // The timeouts spread far wider than a vote takes, so that usually one candidate asks alone.
+    // Timeouts vary by much more than a vote takes, so there is usually only one candidate.
     config.node.election_min = Span::from_ms(150);
     config.node.election_spread = Span::from_ms(420);
     (config.link.delay_min, config.link.delay_max) = (Span::from_ms(3), Span::from_ms(9));
@@ -91,9 +91,9 @@ pub(crate) fn scene_name(lesson: &Lesson, scene: usize) -> String {
     }
 }
 
-/// Stands for the blanks in the settings of a cluster.
+/// Replaces spaces when a cluster's settings are written into a link.
 const BLANK: char = '_';
-/// The limits of settings that come from outside, so that no file can keep the page busy.
+/// Limits on settings from links and files, so that no input can keep the page busy.
 const CLIENTS: u32 = 50;
 const RATE: u32 = 1_000;
 const LONGEST: Span = Span::from_ms(600_000);
@@ -160,7 +160,7 @@ fn is_sane(config: &SimSettings) -> bool {
         node.session_min,
     ];
     let short = spans.iter().all(|span| *span <= LONGEST);
-    // With a zero here, events would follow each other at one moment without end.
+    // A zero interval would produce endless events without advancing time.
     let steps = [
         node.election_min,
         node.heartbeat,

@@ -34,7 +34,7 @@ pub enum Mistake {
     NoData,
     BadFlag(String),
     BadVersion(String),
-    /// A known command with other arguments: its line of `help`.
+    /// A known command with invalid arguments. Holds its usage line from `help`.
     Usage(&'static str),
     /// A node that the cluster lacks, or a number beyond the page's limits.
     OutOfRange,
@@ -195,7 +195,7 @@ pub fn create(path: String, data: &str, mode: CreateMode) -> Op {
     Op::create(path, bytes(data), mode)
 }
 
-/// The command that stands for a request.
+/// The zkCli command that would send this request.
 pub fn typed(request: &Request) -> String {
     match request {
         Request::Write(op) => typed_op(op),
@@ -289,7 +289,7 @@ pub fn short(label: &str) -> String {
         return value.to_owned();
     }
     let words: Vec<&str> = label.split(' ').collect();
-    // A cell has no room for a long path, whose last part says the most.
+    // A cell has no room for a long path, and its last segment is the most informative.
     let name = |path: &str| match path.rsplit_once('/') {
         Some((parent, name)) if !parent.is_empty() && path.len() > 8 => {
             crate::layout::tree::short(name, 1)
@@ -374,7 +374,7 @@ pub fn stat_lines(stat: &Stat) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// The data of a znode as text, or as hexadecimal digits if it is no text.
+/// The data of a znode as text, or as hexadecimal digits if it is not text.
 pub fn show(data: Option<&[u8]>) -> String {
     match data.map(core::str::from_utf8) {
         None => "null".to_owned(),
@@ -393,7 +393,7 @@ pub fn show(data: Option<&[u8]>) -> String {
 /// The response, or why the request has failed. A failed multi has its error among its results.
 ///
 /// # Errors
-/// That of the request, or of the operation that made it fail.
+/// Returns the request's error, or that of the multi's failed operation.
 pub fn result_of(reply: &Reply) -> Result<&Response, Error> {
     match failed_op(reply) {
         Some((_, error)) => Err(error),

@@ -4,7 +4,7 @@ use otterkeeper_sim::scenario::export::Kind;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
-    /// The page's own: the only one that opens as fast as a link.
+    /// The page's native format, and the only one that opens as fast as a link.
     Trace,
     Scenario,
     Rust,

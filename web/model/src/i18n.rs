@@ -91,7 +91,7 @@ impl Words {
     }
 }
 
-/// Puts the arguments in the places of their names. The name of a missing one stays.
+/// Substitutes the arguments for their placeholders. Unknown placeholders are left in place.
 fn fill<'a>(mut text: &str, argument: impl Fn(&str) -> Option<&'a Word>) -> String {
     let mut filled = String::with_capacity(text.len());
     while let Some((before, rest)) = text.split_once('{')
@@ -154,7 +154,7 @@ mod tests {
     use fluent_bundle::{FluentArgs, FluentBundle, FluentResource};
     use std::collections::BTreeSet;
 
-    /// What the translators write. The page has it packed.
+    /// The translation source files. The page itself uses a packed form.
     const SOURCES: [(Lang, &str); 2] = [
         (Lang::En, include_str!("../../../www/i18n/en.ftl")),
         (Lang::Ko, include_str!("../../../www/i18n/ko.ftl")),

@@ -1,6 +1,5 @@
-//! Where things stand on the Raft stage: otters on their islands, and clients on the shore. The
-//! origin is the middle of the stage, and a unit is a pixel at the sizes that the page is designed
-//! for.
+//! The layout of the Raft stage: otters on their islands, and clients on the shore. The origin is
+//! the middle of the stage, and a unit is a pixel at the sizes that the page is designed for.
 
 pub mod geometry;
 mod route;
@@ -62,7 +61,7 @@ impl Aspect {
     }
 }
 
-/// How far each node was moved from its place, as parts of the stage.
+/// How far each node was moved from its default position, as fractions of the stage's size.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 pub struct Moved([(f64, f64); 9]);
 
@@ -250,7 +249,8 @@ impl Layout {
         ]
     }
 
-    /// The middle of a dead otter's button, seen from its own. On a phone, only its belly is free.
+    /// The centre of a dead otter's restart button, relative to the otter's centre. On a phone, the
+    /// only free space is its belly.
     pub const fn restart_button(&self) -> Point {
         if self.aspect.is_phone() {
             at(0.0, -2.0)
@@ -300,7 +300,7 @@ impl Layout {
         has_room.then(|| at(self.beyond_seats(shore).x, row * 28.0))
     }
 
-    /// Where a shore says how many clients have no room.
+    /// The position of the label that counts the clients that do not fit on a shore.
     pub fn beyond_seats(&self, shore: usize) -> Point {
         let side = shore as f64 * 2.0 - 1.0;
         let (x, y) = (self.size.x / 2.0, self.size.y / 2.0);
@@ -363,7 +363,7 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
     (island, spots.collect())
 }
 
-/// Places in so many rows of this width. The upper rows are the emptier ones.
+/// Positions in `rows` rows of this width. The upper rows get fewer nodes.
 fn rows(count: usize, rows: usize, width: f64) -> Vec<Point> {
     let row = |row: usize| {
         let length = (count + row) / rows;
@@ -426,7 +426,7 @@ fn touch(a: Point, b: Point) -> bool {
 mod tests {
     use super::*;
 
-    /// All ways to deal out so many nodes to groups of at most `largest`.
+    /// All ways to partition this many nodes into groups of at most `largest`.
     fn groupings(nodes: u64, largest: u64) -> Vec<Vec<Vec<NodeId>>> {
         if nodes == 0 {
             return vec![Vec::new()];

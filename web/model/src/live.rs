@@ -1,6 +1,6 @@
-//! What the model knows of the real cluster whose server gives this page: what its members report,
-//! what the visitor looks at, and what is to be done to it. The page's `live` module talks to the
-//! server.
+//! What the model knows of the real cluster whose server serves this page: what its members report,
+//! what the visitor looks at, and which operations are pending. The page's `live` module talks to
+//! the server.
 
 pub(crate) mod json;
 mod listing;
@@ -57,7 +57,7 @@ impl Side {
         Self::Metrics,
     ];
 
-    /// The key of its name, which is also its test id.
+    /// The translation key of its name, which is also its test ID.
     pub const fn key(self) -> &'static str {
         match self {
             Self::Story => "live-story",
@@ -82,7 +82,7 @@ impl Side {
         }
     }
 
-    /// Where the server has the list that this side shows.
+    /// The API route of the list that this side panel shows.
     pub const fn route(self) -> Option<&'static str> {
         match self {
             Self::Story | Self::Table | Self::Members | Self::Metrics => None,
@@ -102,12 +102,13 @@ pub struct Live {
     pub heard_ms: Option<u64>,
     /// What `doctor` finds.
     pub findings: Option<Reply<Vec<Finding>>>,
-    /// Reports until the findings are requested; `None` while they are on their way.
+    /// The number of reports until the findings are next requested; `None` while that request is in
+    /// flight.
     pub findings_due: Option<u32>,
     pub side: Side,
     /// The server's replies for this side, page by page.
     pub pages: Vec<Reply<Listing>>,
-    /// When the first of them came, by the visitor's clock.
+    /// When the first page arrived, by the visitor's clock.
     pub listed_ms: u64,
     pub metrics: Metrics,
     /// What sessions and watches are filtered by: a path, a session or an address.
@@ -118,7 +119,7 @@ pub struct Live {
     pub login: Login,
     /// What the visitor is about to do, and has not confirmed yet.
     pub planned: Option<Operation>,
-    /// The key of what is wrong with the form that adds a member.
+    /// The translation key of the add-member form's validation error.
     pub form_error: Option<&'static str>,
     /// The operations that are running, and the results that are still shown.
     pub tasks: Vec<Task>,
@@ -163,7 +164,8 @@ impl Live {
         self.tasks.retain(|task| task.result.is_none());
     }
 
-    /// Drops the results that only say that all went well. A recording's names what is missing.
+    /// Drops the results of successful operations. A recording's result stays, because it lists
+    /// what is missing.
     pub fn forget_successes(&mut self) {
         self.form_error = None;
         self.tasks.retain(|task| {
@@ -199,9 +201,9 @@ impl Live {
         due == Some(0)
     }
 
-    /// Whether the real cluster is drawn again at the same address. Its reports come at any moment,
-    /// and must not write that address over one that the visitor has just gone to and whose
-    /// `hashchange` is still to come.
+    /// Records the address being drawn, and returns whether it is unchanged. Reports can trigger a
+    /// redraw at any moment, which must not overwrite an address that the visitor has just
+    /// navigated to and whose `hashchange` event is still pending.
     pub fn stays_at(&self, place: String) -> bool {
         self.place.replace(place.clone()) == place
     }

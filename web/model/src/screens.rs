@@ -21,7 +21,7 @@ const STEADY: i32 = -4;
 pub struct Screen {
     /// The last part of the keys of the screen's texts.
     pub name: &'static str,
-    /// The deeds of the step that are this screen's task.
+    /// The step's actions that make up this screen's task.
     pub actions: Range<usize>,
     pub shows_logs: bool,
     pub(crate) shows_disks: bool,
@@ -30,7 +30,7 @@ pub struct Screen {
 }
 
 impl Screen {
-    /// Reads a name and its options. `start` is the number of deeds before the screen.
+    /// Reads a name and its options. `start` is the number of actions before the screen.
     fn new(line: &'static str, start: usize) -> Self {
         let mut words = line.split(' ');
         let name = words.next().unwrap_or_default();

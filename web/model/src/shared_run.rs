@@ -20,11 +20,11 @@ use crate::view_state::ViewState;
 /// The name of this page's core: a hash of its sources and of the lock file.
 pub const CORE: &str = env!("OTTERKEEPER_CORE");
 
-/// The limit of characters in the fragment of a link.
+/// The maximum length of a link's fragment, in characters.
 pub const LINK: usize = 64 << 10;
 const INTERVENTIONS: usize = 5_000;
 const EVENTS: u64 = 5_000_000;
-/// The limit of virtual time in a run.
+/// The maximum virtual duration of a run.
 const SPAN: Span = Span::from_ms(3_600_000);
 /// In version 1, an ordinary cluster has the simulator's default timings, and fewer actions exist.
 const VERSION: u8 = 2;
@@ -43,7 +43,7 @@ pub struct SharedRun {
     pub at_us: u64,
     pub event: u64,
     pub hash: Option<u64>,
-    /// What the page showed. Only links have it.
+    /// What the page showed. Links store it; files do not.
     #[serde(skip)]
     pub view_state: ViewState,
 }
@@ -88,7 +88,7 @@ impl SharedRun {
         self.interventions.iter().map(timed).collect()
     }
 
-    /// Whether this page has the core that made the run. Only then the digests have to agree.
+    /// Whether the run was made by this build of the core. Only then must the digests match.
     pub(crate) fn is_of_this_core(&self) -> bool {
         self.core == CORE
     }

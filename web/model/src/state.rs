@@ -87,7 +87,7 @@ use crate::view_state::Selection;
 /// The first cluster that a visitor sees.
 pub const NODES: u8 = 5;
 pub const SEED: u64 = 42;
-/// The limit of events in one frame, which keeps a frame short at any speed.
+/// The maximum number of events per frame, which keeps a frame short at any speed.
 const FRAME_EVENTS: u64 = 1_500;
 
 /// A document for print.
@@ -112,7 +112,7 @@ pub enum Notice {
     },
     /// A link or file was refused.
     BadLink(OpenError),
-    /// A shared run is being executed: thousandths done.
+    /// A shared run is being replayed. Holds the progress in thousandths.
     Replaying(u32),
     Copied,
     CodeCopied,
@@ -120,14 +120,14 @@ pub enum Notice {
     NewRun,
     /// The run is too long for a link and was saved as a file.
     Filed,
-    /// The browser refused access to the clipboard: the link itself.
+    /// The browser refused access to the clipboard, so the link is shown instead.
     Link(String),
     /// `RunUntil` reached its limit.
     NotReached,
-    /// An action has changed nothing: the key of the reason.
+    /// An action had no effect. Holds the translation key of the reason.
     NoEffect(&'static str),
     Promise(Property),
-    /// An export is being written: hundredths done.
+    /// An export is being written. Holds the progress in per cent.
     Working(u32),
 }
 
@@ -153,7 +153,7 @@ pub struct Model {
     pub comparison: Comparison,
     /// The shared run that is being executed.
     pub replay: Option<SharedRun>,
-    /// What there is to say of the recording that is shown instead of a run.
+    /// Information about the recording that is shown instead of a run.
     pub recorded: Option<Recorded>,
     pub panels: Panels,
     /// Loss per mille, longest delay in ms and operations per second, as last set for all links.
@@ -161,7 +161,7 @@ pub struct Model {
     pub judged: Judged,
     pub bookmarks: Vec<Bookmark>,
     pub diagram: DiagramState,
-    /// The real cluster, if a server gives this page.
+    /// The real cluster, if a server serves this page.
     pub live: Option<Live>,
     /// The nodes of `otterkeeper dev`, if that serves this page.
     pub dev: Option<Dev>,
@@ -225,7 +225,7 @@ impl Model {
         self.live.as_ref().is_some_and(|live| live.shown)
     }
 
-    /// Whether the page shows real nodes, in any of its places.
+    /// Whether any part of the page shows real nodes.
     pub fn is_real(&self) -> bool {
         self.shows_live() || self.shown_dev().is_some()
     }
@@ -255,7 +255,7 @@ impl Model {
         RunRecord::of(self.sim())
     }
 
-    /// Whether a shared run is being executed, or a job is under way.
+    /// Whether a shared run is being executed, or a job is in progress.
     pub fn is_at_work(&self) -> bool {
         self.replay.is_some() || self.jobs.now.is_some()
     }
@@ -316,7 +316,8 @@ impl Model {
             self.direct();
             self.update_pace(took);
             self.check_lesson();
-            // The point of a scene is an event of the journal.
+            // A scene's key moment is always a journal event, so check only if the journal has
+            // grown.
             if self.scene().is_none() || !self.run.journal_after(before).is_empty() {
                 self.stop_at_point();
             }
@@ -377,7 +378,7 @@ impl Model {
         self.ui.close_passing_notice();
         self.playback.resume_after_move();
         if self.scene().is_some() && !self.has_added_job() {
-            // The move itself can make the point, as a late write does.
+            // The move itself can be the key moment, as with a late write.
             self.playback.stops_at_point = true;
             self.stop_at_point();
         }
@@ -422,7 +423,7 @@ impl Model {
             Ui::Move(node, to) => self.stage.moved.set(node, to),
             Ui::Select(selection) => self.select(selection),
             Ui::SelectMessage { forward } => {
-                // The messages have to stay while a visitor goes from one to the next.
+                // Pause, so that the messages stay in flight while the visitor steps through them.
                 self.playback.playing = false;
                 let next = self.next_message(forward);
                 self.select(next.map(Selection::Message));
@@ -442,7 +443,7 @@ impl Model {
         }
     }
 
-    /// Brings all that follows from the run up to its present moment.
+    /// Updates all state that is derived from the run.
     fn after_change(&mut self) {
         // Without a header, the panels could not be closed again.
         self.ui.more &= !self.ui.embedded;
@@ -455,7 +456,7 @@ impl Model {
         self.changed();
     }
 
-    /// Has the page drawn again.
+    /// Schedules a redraw.
     fn changed(&mut self) {
         self.version += 1;
     }
@@ -480,7 +481,7 @@ impl Model {
         is_tree && self.is_simulated()
     }
 
-    /// What the lesson or the challenge under way wants to be in sight.
+    /// What the current lesson or challenge wants to be visible.
     pub fn look(&self) -> Option<&str> {
         let lesson = self
             .course
@@ -530,7 +531,7 @@ fn initial_sliders(run: &Run) -> (u32, u32, u32) {
     (0, run.sim.settings().link.delay_max.as_ms() as u32, 0)
 }
 
-/// Whether an action leaves the run alone that is being executed.
+/// Whether an action is safe while a shared run is being replayed.
 const fn is_allowed_in_replay(action: &Action) -> bool {
     matches!(
         action,

@@ -1,4 +1,4 @@
-//! What the page shows of a run: the tab, the selection, and what a link says of them.
+//! The view state of a run: the open tab, the selection, and what a link stores of them.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::{ClientId, FlightId};
@@ -11,7 +11,7 @@ pub enum Selection {
     Link(NodeId, NodeId),
 }
 
-/// The tabs of the right side, and on a narrow screen those of the sheet.
+/// The tabs of the right-hand panel, or of the sheet on a narrow screen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Tab {
     Lesson,
@@ -39,12 +39,12 @@ impl Tab {
         Self::Network,
     ];
 
-    /// As it stands in the markup.
+    /// The tab's key without the `tab-` prefix.
     pub fn name(self) -> &'static str {
         self.key().trim_start_matches("tab-")
     }
 
-    /// The key of its name, which is also the id of its button.
+    /// The translation key of the tab's name, which is also the ID of its button.
     pub const fn key(self) -> &'static str {
         match self {
             Self::Lesson => "tab-lesson",
@@ -77,7 +77,7 @@ impl Tab {
 pub struct ViewState {
     pub tab: Option<Tab>,
     pub selection: Option<Selection>,
-    /// The node whose tree is shown.
+    /// The node whose data tree is shown.
     pub at: Option<NodeId>,
     pub client: Option<ClientId>,
     pub diagram: Option<bool>,

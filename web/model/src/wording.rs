@@ -287,7 +287,7 @@ fn raft_note(words: &Words, node: u64, note: &RaftNote) -> String {
     }
 }
 
-/// The key of the sentence for a node that takes a role.
+/// The translation key of the sentence for a node's change of role.
 const fn role_key(role: Role, why: RoleReason) -> &'static str {
     match (role, why) {
         (Role::Leader, _) => "leads",

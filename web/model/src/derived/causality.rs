@@ -12,7 +12,8 @@ use crate::wording::{self, Actor};
 /// The causes and effects of one selection.
 pub struct Lens {
     flight: Option<FlightId>,
-    /// For each end: up to when its events are causes, and since when they can be effects.
+    /// For each node or client: the time up to which its events are causes, and the time from which
+    /// they can be effects.
     ends: Vec<(End, Time, Time)>,
 }
 
@@ -47,8 +48,7 @@ impl Lens {
                 }
             }
         }
-        // Traces are in the order of their ends, so one pass finds all causes, and another one all
-        // effects.
+        // Traces are sorted by end time, so one pass finds all causes and another all effects.
         for trace in traces.iter().rev() {
             if has_arrived(trace) && trace.ended <= lens.at(trace.to).0 {
                 let (before, _) = lens.end(trace.from);

@@ -17,9 +17,9 @@ use crate::wording;
 /// The left end of the lanes, and the height of the scale below them.
 pub const LEFT: f64 = 40.0;
 const FOOT: f64 = 20.0;
-/// The limit of messages that are drawn, the newest.
+/// The maximum number of messages drawn. The newest are kept.
 const TRACES: usize = 1_500;
-/// The least height of a lane. All clients of the workload share one lane.
+/// The minimum height of a lane. All clients of the workload share one lane.
 const LANE: f64 = 15.0;
 const LOAD: ClientId = ClientId(WORKLOAD);
 
@@ -54,7 +54,7 @@ pub struct Diagram {
     pub lanes: Vec<End>,
     /// How many clients have no lane, because there is no room for it.
     pub without: usize,
-    /// The time at the left edge, and over the whole width. Both are in microseconds.
+    /// The time at the left edge, and the duration that the full width covers, in microseconds.
     from: f64,
     span: f64,
     start: Time,
@@ -126,7 +126,7 @@ impl Diagram {
         self.traces = under_way.chain(ended).filter(shown).take(TRACES).collect();
     }
 
-    /// Takes roles and marks from the journal.
+    /// Reads role changes and marks from the journal.
     fn take_journal(&mut self, model: &Model) {
         let nodes = model.run.nodes;
         // The last known state of each node: since when, which one, and in which term.
@@ -254,7 +254,7 @@ impl Diagram {
             .map(|(_, trace)| trace)
     }
 
-    /// A time at which a message was under way, in microseconds.
+    /// A time at which a message was in flight, in microseconds.
     pub fn middle(&self, trace: &MessageTrace) -> u64 {
         let (sent, ended) = (
             trace.sent.since(self.start).0,
@@ -415,7 +415,7 @@ mod tests {
         assert!(10 < diagram.traces.len());
         let sent = |trace: &MessageTrace| trace.sent.since(model.cluster().start()).0 as f64;
         assert!(diagram.traces.iter().all(|trace| sent(trace) <= right));
-        // The left edge stays while time goes on, and never lies before the start.
+        // The left edge stays fixed as time advances, and is never before the start.
         model.run.advance(Span::from_ms(1_600), u64::MAX);
         assert_eq!(edge(&model), past);
         model.update(Lanes::Pan(-100_000));

@@ -9,8 +9,8 @@ use otterkeeper_sim::service::tree::{Tree, Znode};
 pub const SHOWN: usize = 100;
 const SEQUENCE_DIGITS: usize = 10;
 
-/// The rows of a page, the place of the first one, and how many rows there are. The tree is listed
-/// depth first. With a search, only paths that fit it are listed; a star stands for any text.
+/// The rows of a page, the index of the first one, and how many rows there are. The tree is listed
+/// depth first. With a search, only paths that match it are listed; a star is a wildcard.
 pub fn page<'a>(tree: &'a Tree, sought: &str, from: usize) -> (Vec<Znode<'a>>, usize, usize) {
     let mut rows = Vec::new();
     if !sought.is_empty() {
@@ -59,7 +59,7 @@ fn fits(path: &str, sought: &str) -> bool {
     })
 }
 
-/// The place of a path in a depth-first list of the tree.
+/// The index of a path in a depth-first list of the tree.
 pub fn place(tree: &Tree, path: &str) -> usize {
     depth_first(tree)
         .take_while(|znode| znode.path() != path)
@@ -111,7 +111,7 @@ fn key(path: &str) -> (usize, &str) {
     )
 }
 
-/// Numbers that change with the znode itself, but not with its children.
+/// A fingerprint that changes when the znode does, but not when its children do.
 fn facts(znode: &Znode<'_>) -> (u64, u64, i32) {
     let stat = znode.stat();
     (stat.czxid.0, stat.mzxid.0, stat.aversion)
@@ -121,7 +121,7 @@ fn facts(znode: &Znode<'_>) -> (u64, u64, i32) {
 pub fn since<'a>(tree: &'a Tree, zxid: u64, shown: &[Znode<'_>]) -> Vec<Znode<'a>> {
     let is_new = |znode: &Znode<'_>| {
         let stat = znode.stat();
-        // A new child is found by itself, a deleted one only through its parent.
+        // A new child is detected by its own czxid, a deleted one only by its parent's pzxid.
         let lost = || {
             let mut children = tree.children(znode.path());
             children.all(|child| child.stat().czxid != stat.pzxid)
@@ -171,7 +171,7 @@ mod tests {
             }
         }
         assert!(3_000 < paths.len());
-        // Each znode stands below its parent, and none is listed twice.
+        // Each znode is listed after its parent, and none is listed twice.
         let mut sorted = paths.clone();
         sorted.sort_by_key(|path| path.split('/').map(str::to_owned).collect::<Vec<_>>());
         sorted.dedup();

@@ -7,7 +7,7 @@ use otterkeeper_sim::raft::note::Role;
 use crate::state::Model;
 use crate::wording;
 
-/// All values, as the keys of their names.
+/// The translation keys of all values' names.
 pub const VALUES: [&str; 16] = [
     "value-role",
     "message-term",
@@ -27,7 +27,7 @@ pub const VALUES: [&str; 16] = [
     "fact-clock",
 ];
 
-/// The values that are hidden at first, by their bits.
+/// Bit mask of the values that are hidden by default.
 pub const RARE: u32 = 0b1111_1100_0000_0000;
 
 /// Whether the value is equal on all nodes of a healthy cluster, so that a difference is worth a
@@ -68,7 +68,7 @@ pub fn value(model: &Model, id: NodeId, key: &str) -> Option<String> {
             let commits = members.filter_map(|id| Some(cluster.member(id)?.commit.0));
             commits.max()?.saturating_sub(member.applied.0)
         }
-        // A leader has a quorum check instead, and of real servers the timer is not known.
+        // A leader has a quorum check instead, and the timer of a real server is unknown.
         "fact-timer" if member.role == Role::Leader || member.election_timer.1 == Time(0) => {
             return None;
         }

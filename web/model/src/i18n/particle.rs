@@ -44,7 +44,7 @@ pub(super) fn fit(text: &str) -> String {
 fn ending(text: &str) -> Ending {
     const FIRST_SYLLABLE: char = '\u{ac00}';
     const LAST_SYLLABLE: char = '\u{d7a3}';
-    // All letters of the world would take tables of 2 kB.
+    // Full Unicode letter tables would add 2 kB to the page.
     let is_read = |letter: &char| {
         letter.is_ascii_alphanumeric() || (FIRST_SYLLABLE..=LAST_SYLLABLE).contains(letter)
     };
@@ -55,7 +55,7 @@ fn ending(text: &str) -> Ending {
     let before = letters.next();
     let in_word = before.is_some_and(|letter| letter.is_ascii_alphabetic());
     match last {
-        // The number of a syllable tells its final consonant: 0 of 28 is none, 8 is a rieul.
+        // A syllable's code point modulo 28 gives its final consonant: 0 is none, and 8 is a rieul.
         FIRST_SYLLABLE..=LAST_SYLLABLE => {
             match (u32::from(last) - u32::from(FIRST_SYLLABLE)) % 28 {
                 0 => Ending::Vowel,

@@ -47,7 +47,7 @@ pub fn line(a: Point, b: Point) -> String {
     format!("M{}L{}", a.pair(), b.pair())
 }
 
-/// The point `part` of the way from `a` to `b`.
+/// The point at the fraction `part` of the way from `a` to `b`.
 pub fn between(a: Point, b: Point, part: f64) -> Point {
     Point {
         x: a.x + (b.x - a.x) * part,
@@ -74,7 +74,7 @@ pub fn along(way: Curve, part: f64) -> Point {
     blossom(way, [part; 3])
 }
 
-/// The piece of a curve between two parts of the way.
+/// The section of a curve between two parameter values.
 pub(crate) fn section(way: Curve, from: f64, to: f64) -> Curve {
     [[from; 3], [from, from, to], [from, to, to], [to; 3]].map(|parts| blossom(way, parts))
 }

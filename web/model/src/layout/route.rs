@@ -5,7 +5,7 @@ use otterkeeper_sim::base::id::NodeId;
 use super::geometry::{Curve, Point, along, at, between, overlap, section, straight};
 use super::{Layout, REACH};
 
-/// How far a line keeps from what it avoids, as the size of a pen.
+/// The clearance between a line and an obstacle, expressed as a pen size.
 const PEN: Point = at(10.0, 10.0);
 /// How many points of a line are checked.
 const SAMPLES: u32 = 48;
@@ -18,8 +18,8 @@ const SHORTEST: f64 = 36.0;
 type Area = (Point, Point);
 
 impl Layout {
-    /// The line from a client to its node. Those without a card are many, and their faint lines
-    /// stay straight.
+    /// The line from a client to its node. Clients without a card are numerous, so their faint
+    /// lines stay straight.
     pub fn thread(&self, seat: Point, has_card: bool, node: NodeId) -> Curve {
         if !has_card {
             return straight(seat, self.node(node).towards(seat, REACH));
@@ -97,7 +97,7 @@ fn bends(from: Point, to: Point) -> impl Iterator<Item = Curve> {
     })
 }
 
-/// How far along a line its checked points are.
+/// The sample points of a line, as fractions of its length.
 fn parts() -> impl DoubleEndedIterator<Item = f64> {
     (1..SAMPLES).map(|step| f64::from(step) / f64::from(SAMPLES))
 }

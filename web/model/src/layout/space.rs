@@ -7,7 +7,7 @@ use super::text::columns_of;
 
 pub struct Space {
     size: Point,
-    /// The middle and the size of all that must stay in sight.
+    /// The centre and size of everything that must stay visible.
     taken: Vec<(Point, Point)>,
 }
 
@@ -47,7 +47,8 @@ pub fn pill(text: &str, growth: f64) -> Point {
     at((width + 14.0) * growth, 22.0 * growth)
 }
 
-/// Spots for something that has come `part` of a way, the best first: on the way, then beside it.
+/// Candidate label positions at the fraction `part` of a curve, best first: on the curve, then
+/// beside it.
 pub fn near(way: Curve, part: f64) -> impl Iterator<Item = Point> {
     let shifts = (0..25).flat_map(|step| [1.0, -1.0].map(|sign| sign * f64::from(step) / 25.0));
     let parts = shifts

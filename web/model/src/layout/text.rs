@@ -10,7 +10,7 @@ pub fn columns_of(text: &str) -> usize {
     text.chars().map(width).sum()
 }
 
-/// At most so many columns of a text.
+/// Truncates a string to this many columns.
 pub fn clipped(text: &str, columns: usize) -> String {
     if columns_of(text) <= columns {
         return text.to_owned();

@@ -1,6 +1,6 @@
-//! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients
-//! wait beyond it. A wide frame has the tree spread out above a row of clients, a tall one an
-//! outline beside a column.
+//! The layout of the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond
+//! it. A wide frame has the tree spread out above a row of clients, a tall one an outline beside a
+//! column.
 
 use otterkeeper_sim::service::tree::{Tree, Znode};
 
@@ -13,10 +13,10 @@ const DEPTH: usize = 4;
 /// The digits that the server appends to the name of a sequential znode.
 const DIGITS: usize = 10;
 
-/// A znode on the stage, or a count of those that have no room.
+/// A znode on the stage, or a placeholder that counts the znodes that do not fit.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Box {
-    /// Empty for a count.
+    /// Empty for a placeholder.
     pub path: String,
     pub name: String,
     pub middle: Point,
@@ -72,7 +72,7 @@ impl TreeLayout {
         } else {
             let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
             let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
-            // A figure in a page has no height to spare.
+            // A figure embedded in a page has no height to spare.
             let least_height = aspect.pick([460.0, 0.0, 0.0, 0.0]);
             let size = at(width.max(least), (lowest + 250.0).max(least_height));
             (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
@@ -119,7 +119,8 @@ impl TreeLayout {
         }
     }
 
-    /// The cubic curve from a znode to a card. A watch's begins at the corner that has the bell.
+    /// The cubic curve from a znode to a card. For a watch, it starts at the corner with the bell
+    /// icon.
     pub fn thread(&self, path: &str, card: Point, is_watch: bool) -> Curve {
         let (half, aside) = (
             at(self.box_size.x / 2.0, self.box_size.y / 2.0),
@@ -232,7 +233,7 @@ impl Walk<'_> {
             .iter()
             .find(|place| place.0 == path)
             .map(|place| place.1);
-        // Each row more would shrink the whole picture on a phone.
+        // Each additional row would shrink the whole picture on a phone.
         let room = room.map(|room| if self.is_tall { room.min(3) } else { room });
         let mut placed = Vec::new();
         for place in 0..room.unwrap_or(children.len()) {
@@ -297,7 +298,8 @@ impl Walk<'_> {
     }
 }
 
-/// Znodes stand in the order of their numbers, of their arrival if ephemeral, or of their names.
+/// The sort key of a znode: its sequence number, then its creation order if it is ephemeral, then
+/// its name.
 fn order<'a>(znode: &Znode<'a>) -> (Option<u64>, u64, &'a str) {
     let (path, stat) = (znode.path(), znode.stat());
     let arrival = u64::from(stat.ephemeral_owner.0 != 0) * stat.czxid.0;

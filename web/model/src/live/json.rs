@@ -13,12 +13,12 @@ pub enum ApiError {
     AdminsOnly,
     /// The server has not replied.
     NoReply,
-    /// Any other failure, in the words of the server.
+    /// Any other failure, with the server's message.
     Other(String),
 }
 
 impl ApiError {
-    /// What the page says about it.
+    /// The localised error message.
     pub fn text(&self, words: &Words) -> String {
         match self {
             Self::AdminsOnly => words.get("live-admins-only"),

@@ -21,8 +21,8 @@ fn hex(session: Decimal) -> String {
     format!("{:#x}", session.0)
 }
 
-/// The name and value of the query parameter for what the visitor has typed, if the list of
-/// watches, or else that of sessions, can be filtered by it.
+/// The query parameter (name and value) for a typed filter, or `None` if the list cannot be
+/// filtered by it. `of_watches` selects the list of watches instead of sessions.
 pub fn filter_parameter(text: &str, of_watches: bool) -> Option<(&'static str, &str)> {
     if text.is_empty() || text.parse::<SessionId>().is_ok() {
         Some(("session", text))

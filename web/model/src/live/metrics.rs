@@ -7,10 +7,10 @@ use otterkeeper_api::figures::Samples;
 
 use super::json::{ApiError, Reply};
 
-/// A member's values of one figure, newest last; `None` where nothing was measured.
+/// A member's values of one metric, newest last; `None` where nothing was measured.
 pub(crate) type Series = (u64, Vec<Option<f64>>);
 
-/// Picks one figure from all of a member.
+/// Selects one metric from a member's samples.
 pub type Metric = fn(&Samples) -> Vec<Option<f64>>;
 
 /// What each member has answered.
@@ -18,7 +18,7 @@ pub type Metric = fn(&Samples) -> Vec<Option<f64>>;
 pub struct Metrics(pub LiteMap<u64, Reply<Samples>>);
 
 impl Metrics {
-    /// The members that have not sent their figures, each with the reason.
+    /// The members that have not sent their metrics, each with the reason.
     pub fn missing(&self) -> impl Iterator<Item = (u64, &ApiError)> {
         self.0
             .iter()
@@ -36,7 +36,7 @@ impl Metrics {
 
 #[derive(PartialEq)]
 pub struct Chart {
-    /// All of the same length.
+    /// One series per member, all of the same length.
     pub series: Vec<Series>,
     pub len: usize,
     /// The top of the axis: a round number that no value exceeds.
@@ -71,7 +71,7 @@ impl Chart {
         }
     }
 
-    /// The time of the values at a place.
+    /// The time of the samples at an index.
     pub const fn time_ms(&self, place: usize) -> u64 {
         let age = (self.len - 1 - place) as u64 * self.every_ms;
         self.until_ms.saturating_sub(age)
@@ -95,7 +95,7 @@ impl Chart {
         [line, dots]
     }
 
-    /// How far from the left a place is.
+    /// The horizontal position of a sample index, in per cent.
     pub fn percent(&self, place: usize) -> f64 {
         place as f64 * 100.0 / (self.len - 1) as f64
     }

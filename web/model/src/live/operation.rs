@@ -8,13 +8,13 @@ use super::json::{Reply, body};
 /// An operation that has started.
 pub struct Task {
     pub operation: Operation,
-    /// `None` while it runs. A success has the text that says so.
+    /// `None` while the operation runs. A success holds the message to show.
     pub result: Option<Reply<String>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Operation {
-    /// The member is to lead.
+    /// Transfers leadership to this member.
     Transfer(NodeId),
     Promote(NodeId),
     Remove(NodeId),
@@ -31,7 +31,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// The key of its name.
+    /// The translation key of the operation's name.
     pub const fn key(&self) -> &'static str {
         match self {
             Self::Transfer(_) => "live-transfer",
@@ -58,7 +58,7 @@ impl Operation {
     /// Adds a member as the form describes it. `scheme` is for an address without one.
     ///
     /// # Errors
-    /// The key of the text that says which field is wrong.
+    /// Returns the translation key of a message that names the invalid field.
     pub fn add(id: &str, address: &str, scheme: &str, learner: bool) -> Result<Self, &'static str> {
         let id = id
             .trim()

@@ -15,10 +15,10 @@ use otterkeeper_sim::sim::{LinkProfile, LinkState};
 /// How many changes are kept.
 const CHANGES: usize = 200;
 
-/// What one server has gathered of all members.
+/// The state of all members, as collected by one server.
 #[derive(Default)]
 pub struct Reported {
-    /// The member that has gathered it.
+    /// The member that collected the reports.
     pub by: u64,
     pub at_ms: u64,
     /// The state of that server, unless it is an ordinary member.
@@ -31,7 +31,7 @@ pub struct Reported {
     pub changes: Vec<Change>,
 }
 
-/// A state that a server has yet to leave.
+/// A transitional state in which a server is waiting for something.
 pub struct Waits {
     pub state: String,
     /// What it waits for and what to do, in the server's words.
@@ -79,9 +79,9 @@ pub struct Report {
     pub memory_bytes: Option<u64>,
     pub disk_nearly_full: bool,
     pub only_deletes: bool,
-    /// Reads, writes and syncs since the start of its process.
+    /// Total reads, writes and syncs since its process started.
     totals: [u64; 3],
-    /// The same in a second, since the report before.
+    /// Reads, writes and syncs per second since the previous report.
     pub rates: Option<[u64; 3]>,
     pub links: Vec<Link>,
 }
@@ -93,7 +93,7 @@ pub struct Link {
     pub round_trip_us: Option<u64>,
     /// Bytes that were sent and received since the start.
     bytes: [u64; 2],
-    /// The same in a second.
+    /// Bytes sent and received per second.
     pub rates: Option<[u64; 2]>,
     /// What a leader knows of the other member.
     peer: Option<PeerView>,
@@ -107,7 +107,7 @@ pub struct Change {
     pub term: Term,
     pub role: Role,
     pub leader: Option<u64>,
-    /// The reason, in the words of the core.
+    /// The reason, as the core reports it.
     pub note: Option<Note>,
 }
 
@@ -135,8 +135,8 @@ impl Reported {
         }
     }
 
-    /// Computes what happens in a second from the report before, and keeps the changes that a
-    /// member has taken with it.
+    /// Computes per-second rates from the previous report, and keeps the earlier changes, which a
+    /// member that is gone no longer reports.
     pub fn follow(&mut self, before: &Self) {
         for change in &before.changes {
             insert(&mut self.changes, change.clone());
@@ -159,7 +159,7 @@ impl Reported {
             let rate = |place: usize| per_second(report.totals[place], past.totals[place], ms);
             report.rates = match (rate(0), rate(1), rate(2)) {
                 (Some(reads), Some(writes), Some(syncs)) => Some([reads, writes, syncs]),
-                // The process is another one, or the report is the same.
+                // Either the process has restarted, or this is the same report again.
                 _ => past.rates.filter(|_| ms == 0),
             };
             for link in &mut report.links {
@@ -186,7 +186,7 @@ impl Reported {
         voters.map(|member| member.id).collect()
     }
 
-    /// Adds the leaders that only their followers still tell of.
+    /// Adds the election wins that are known only from followers' reports.
     fn name_former_leaders(&mut self) {
         for change in self.changes.clone().into_iter().rev() {
             let (role, term, why) = (Role::Leader, change.term, RoleReason::Won);

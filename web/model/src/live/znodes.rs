@@ -31,9 +31,9 @@ use self::search::Search;
 use self::tree::{Row, Tree};
 use self::watchers::Watchers;
 
-/// Reports between two requests for the watchers, where that is cheap.
+/// The number of cluster reports between two requests for the watchers, when those are cheap.
 const WATCHERS_PAUSE: u32 = 10;
-/// Reports between two reads of the ACL and the quotas.
+/// The number of cluster reports between two reads of the ACL and the quotas.
 const POLL_EVERY: u32 = 4;
 
 #[derive(Default)]
@@ -44,23 +44,24 @@ pub struct Znodes {
     pub search: Search,
     pub chosen: Chosen,
     pub dialog: Option<Dialog>,
-    /// How the last action went: the key of a text, or the server's refusal.
+    /// The result of the last action: a translation key, or the server's error.
     pub outcome: Option<Result<&'static str, Refusal>>,
-    /// The server's words on the reply that is being handled.
+    /// The server's explanation of the reply that is being handled.
     pub cause: Option<String>,
-    /// Since when the page has no session, by the visitor's clock, and the server's words on it.
+    /// Since when the page has had no session, by the visitor's clock, and the server's
+    /// explanation.
     pub outage: Option<(u64, Option<String>)>,
     /// When the search and the watchers were read, by the visitor's clock.
     pub searched_ms: u64,
     pub watchers_ms: u64,
     /// How many reports have come.
     reports: u32,
-    /// Whether a change is under way. A second click must not send it twice.
+    /// Whether a change is in flight. A second click must not send it twice.
     pub is_busy: bool,
     pub watchers: Watchers,
     /// The page's own session.
     pub session: u64,
-    /// Reports until the watchers are requested; `None` if they are not due.
+    /// The number of cluster reports until the watchers are requested; `None` if they are not due.
     watchers_due: Option<u32>,
     /// Unsaved drafts of other znodes.
     drafts: LiteMap<String, Editor>,
@@ -165,7 +166,7 @@ impl Znodes {
         asks
     }
 
-    /// Takes an answer, and gives what has to be asked next.
+    /// Handles a reply, and returns the follow-up requests.
     pub fn answered(&mut self, of: Purpose, result: Result<Response, Error>) -> Vec<Ask> {
         match of {
             Purpose::List(path, after) => self.tree.answered(&path, &after, result),
@@ -210,7 +211,8 @@ impl Znodes {
 
     fn changed_by_dialog(&mut self, result: Result<Response, Error>) -> Vec<Ask> {
         self.is_busy = false;
-        // A first quota is made of new znodes too.
+        // Setting the first quota also creates znodes, so the reply alone does not identify a
+        // create.
         let is_new = matches!(self.dialog, Some(Dialog::Create { .. }));
         let is_deletion = matches!(self.dialog, Some(Dialog::Delete(_)));
         let (path, done) = match result.and_then(first_result) {

@@ -53,7 +53,7 @@ pub(crate) fn kind_key(body: &PacketBody) -> &'static str {
             },
             PeerMessage::Forward { .. } => "kind-forward",
             PeerMessage::Digest { .. } => "kind-digest",
-            // Between simulated members, nearly all others keep sessions alive.
+            // In the simulator, nearly all other messages between members keep sessions alive.
             _ => "kind-touch",
         },
         PacketBody::PeerLost => "kind-peer-lost",

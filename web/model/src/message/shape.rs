@@ -9,7 +9,7 @@ use crate::layout::geometry::{Point, at};
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Shape {
-    /// The CSS classes beside `msg`.
+    /// The CSS classes in addition to `msg`.
     pub class: &'static str,
     pub path: &'static str,
 }
@@ -82,7 +82,7 @@ pub(crate) fn rounded(size: Point) -> String {
     )
 }
 
-/// The same with a tail towards its speaker.
+/// The outline of a speech bubble whose tail points at the speaker.
 pub(crate) fn spoken(size: Point, speaker: Point) -> String {
     let radius = size.y / 2.0;
     let half = (size.x / 2.0 - radius).max(0.0);

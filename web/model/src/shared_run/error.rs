@@ -20,7 +20,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// The key of the text that explains it.
+    /// The translation key of the error message.
     pub const fn key(self) -> &'static str {
         match self {
             Self::TooLong => "link-too-long",

@@ -12,7 +12,7 @@ use crate::clusters;
 use crate::view_state::ViewState;
 
 impl SharedRun {
-    /// The limit of bytes in a file.
+    /// The maximum file size in bytes.
     pub const FILE: usize = 4 << 20;
 
     /// Reads a run as `to_bytes` writes it, or a script.
@@ -58,8 +58,7 @@ impl SharedRun {
     }
 }
 
-/// The text in these bytes, as editors save it: in UTF-8 with or without a byte-order mark, or in
-/// UTF-16.
+/// Decodes a file as editors save it: UTF-8 with or without a byte-order mark, or UTF-16.
 fn text_of(bytes: &[u8]) -> Option<Cow<'_, str>> {
     let (units, rest) = match bytes {
         [0xFF, 0xFE, rest @ ..] => (u16::from_le_bytes as fn([u8; 2]) -> u16, rest),

@@ -1,4 +1,4 @@
-//! What the page showed, as readable parts of a link. What makes no sense is ignored.
+//! Encodes the view state as readable parts of a link. Invalid parts are ignored.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::{ClientId, FlightId};

@@ -10,7 +10,7 @@ use crate::export_format::Format;
 use crate::i18n::Lang;
 use crate::view_state::{Selection, Tab};
 
-/// One act of a visitor.
+/// One action by the visitor.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Action {
     Ui(Ui),
@@ -50,15 +50,15 @@ pub enum Ui {
     /// Opens the menu of a node, or closes it.
     Menu(Option<NodeId>),
     ClientMenu(ClientId),
-    /// Lists all promises, or only the broken ones.
+    /// Lists all guarantees, or only the broken ones.
     TogglePromises,
     Select(Option<Selection>),
     /// Adds a node to the selected ones, or takes it away.
     SelectAlso(NodeId),
     SelectNodes(Vec<NodeId>),
-    /// Moves a node on the stage by these parts of its size.
+    /// Moves a node by these fractions of the stage's size.
     Move(NodeId, (f64, f64)),
-    /// Selects the message under way that arrives next, or the one before.
+    /// Selects the next or the previous in-flight message, in order of arrival.
     SelectMessage {
         forward: bool,
     },
@@ -70,7 +70,7 @@ pub enum Ui {
     ExportMenu(bool),
     /// Turns shortcuts of a single character on or off.
     ToggleShortcuts,
-    /// Turns the tool on or off that cuts links by a stroke.
+    /// Toggles the scissors tool, which cuts the links that a stroke crosses.
     ToggleScissors,
     ToggleHeartbeats,
     /// Shows or hides the small steps of the story.
@@ -87,13 +87,13 @@ pub enum Ui {
 pub enum Lanes {
     Toggle,
     Height(u32),
-    /// Doubles the time that is shown so many times, or halves it.
+    /// Doubles the visible time span this many times, or halves it if negative.
     Zoom(i32),
     /// Moves the window by so many thousandths of its width.
     Pan(i64),
     /// Shows only causes and effects of the selection, or everything.
     ToggleLens,
-    /// Highlights messages that fit these words.
+    /// Highlights messages that match these words.
     Find(String),
     /// Shows or hides the lane of a node; 0 stands for the clients.
     ToggleLane(u64),
@@ -147,7 +147,7 @@ pub enum Travel {
     /// Like `To`, but the next action lets time run again, unless the visitor has paused it.
     Scrub(Span),
     ToEvent(u64),
-    /// Goes to a time at which a message was under way, and selects the message.
+    /// Goes to a time at which a message was in flight, and selects the message.
     ToFlight(FlightId, Span),
     ToBookmark(usize),
     /// Marks this moment, or removes its mark.
@@ -182,7 +182,7 @@ pub enum Timeline {
     Ghost(bool),
 }
 
-/// What is done to the cluster. Without a number, the selected node is meant.
+/// What is done to the cluster. Actions without a node ID apply to the selected node.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Intervene {
     Kill,
@@ -195,7 +195,7 @@ pub enum Intervene {
     TakeSnapshot,
     /// The node loses its disk.
     Wipe,
-    /// All nodes become voters, each with the replica that it is now.
+    /// Makes all nodes voters, each with its current replica ID.
     AddAgain,
     /// The leader transfers its leadership to the node.
     TransferLeadership,
@@ -204,7 +204,7 @@ pub enum Intervene {
     HealAll,
     /// Separates a minority, with the leader in it, from the other nodes.
     Split,
-    /// The same with a client that writes on each side, and time stops when there are two leaders.
+    /// Like `Split`, but a client writes on each side, and time stops when there are two leaders.
     SplitNetwork,
     KillLeader,
     /// Heals all links. If none is broken, restarts and wakes all nodes.
@@ -248,8 +248,8 @@ pub enum Client {
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum Learn {
-    /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends;
-    /// its run stays.
+    /// Lists the lessons, with those about planted bugs first or last. The current lesson ends; its
+    /// run stays.
     List {
         rules: bool,
     },

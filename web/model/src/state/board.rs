@@ -57,7 +57,7 @@ impl Model {
         }
     }
 
-    /// The scene that the run is of.
+    /// The scene that this run belongs to.
     pub fn scene(&self) -> Option<&'static Board> {
         let name = self.run.lesson.as_deref().filter(|_| self.is_simulated())?;
         let board = boards::scenes().find(|board| board.key() == name)?;
@@ -175,7 +175,8 @@ impl Model {
         choices
     }
 
-    /// Whether a script is aimed at the holder of something, and a client can become that.
+    /// Whether a script targets the holder of a recipe, and a running client could become that
+    /// holder.
     fn has_candidate(&self, script: &str) -> bool {
         let running = self
             .sim()
@@ -249,7 +250,7 @@ impl Model {
                 SimAction::CutClient(client) => !sim.is_client_cut(client),
                 SimAction::PauseClient(client) => is_frozen(client) == Some(false),
                 SimAction::ResumeClient(client) => is_frozen(client) == Some(true),
-                // A client that has lost its connection knows better than to use its lock.
+                // A client that has lost its connection does not use its lock.
                 SimAction::Store { client, .. } => {
                     sim.tokens(client).next().is_some()
                         && sim.clients().any(|view| view.id == client && view.attached)

@@ -33,8 +33,8 @@ pub struct Dev {
     pub is_lost: bool,
     /// The routes and bodies of requests that are yet to be sent.
     pub orders: Vec<(&'static str, String)>,
-    /// What each client wrote last before the cluster changed. Its card would now suggest that its
-    /// node took that write.
+    /// Each client's last write before the cluster changed. Showing it would wrongly suggest that
+    /// the client's current node accepted it.
     outdated: [Option<(String, Outcome)>; 2],
     /// How many values the visitor has written.
     pub(super) writes: usize,
@@ -65,8 +65,8 @@ pub struct Demo {
 }
 
 impl Dev {
-    /// Takes the supervisor's report. Whatever has changed goes into the chronicle, also if the
-    /// command line did it.
+    /// Handles the supervisor's report. Every change is added to the chronicle, including those
+    /// made from the command line.
     pub fn hear(&mut self, report: &api::Status, now_ms: u64) {
         let nodes: Vec<Process> = report.nodes.iter().map(process).collect();
         let ids = |group: &Vec<usize>| group.iter().map(|id| NodeId(*id as u64)).collect();

@@ -50,7 +50,7 @@ impl Model {
         }
     }
 
-    /// Says why an action has made no intervention.
+    /// Tells the visitor why an action produced no intervention.
     pub(super) fn explain_no_effect(&mut self, action: &Action) {
         let key = match action {
             _ if !self.is_simulated() => return,
@@ -77,8 +77,7 @@ impl Model {
         self.ui.explain(key);
     }
 
-    /// Carries out interventions at this moment. What was undone before cannot be redone after
-    /// that.
+    /// Applies interventions at this moment, and clears the redo history.
     pub(super) fn act(&mut self, interventions: Vec<SimAction>) {
         if !interventions.is_empty() {
             self.undo.undone.clear();
@@ -187,7 +186,7 @@ impl Model {
             Intervene::DuplicateMessage => self.to_message(SimAction::DuplicateFlight),
             Intervene::DeliverMessage => self.to_message(SimAction::DeliverFlight),
             Intervene::Script(lines) => {
-                // Each line is understood in the state that the lines before it leave.
+                // Each line is interpreted in the state that the previous lines produced.
                 self.undo.undone.clear();
                 lines.split(';').for_each(|line| self.run_script_line(line));
                 Vec::new()
@@ -222,7 +221,7 @@ impl Model {
         message.into_iter().collect()
     }
 
-    /// Cuts those of the directions that are up.
+    /// Cuts those of the directed links that are still up.
     fn cut(&self, links: Vec<(NodeId, NodeId)>) -> Vec<SimAction> {
         let links = links.into_iter();
         let up = links.filter(|(from, to)| self.sim().link(*from, *to).up);
@@ -290,7 +289,8 @@ impl Model {
             .collect()
     }
 
-    /// What brings one direction back: the end of its own cut, and of the isolation of its ends.
+    /// The interventions that restore one direction of a link: they undo its cut and the isolation
+    /// of its ends.
     fn heal(&self, from: NodeId, to: NodeId) -> Vec<SimAction> {
         let isolated = [from, to]
             .into_iter()
@@ -308,7 +308,7 @@ fn between([these, those]: &[Vec<NodeId>; 2]) -> Vec<(NodeId, NodeId)> {
     links
 }
 
-/// The shortest and the longest delay for the longest delay of the slider, in ms.
+/// The minimum and maximum delay for a slider value in ms.
 pub fn delays(ms: u32) -> (Span, Span) {
     let max = u64::from(ms.max(1));
     (Span::from_ms((max / 3).max(1)), Span::from_ms(max))

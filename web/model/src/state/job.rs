@@ -6,16 +6,16 @@ use otterkeeper_sim::scenario::export::{Export, as_rust_test};
 use super::{Model, Notice};
 use crate::export_format::{Download, Format};
 
-/// Events of the first slice, and the least and the most of any slice.
+/// The number of events in the first slice, and the minimum and maximum for any slice.
 const SLICE: u64 = 1_000;
 const LEAST: u64 = 200;
 const MOST: u64 = 20_000;
-/// After a frame shorter than this the slice grows, and after one longer than the other it shrinks;
-/// in ms.
+/// Frame times in ms: the slice grows after a frame below `SHORT`, and shrinks after one above the
+/// second limit.
 const SHORT: f64 = 20.0;
 const LONG: f64 = 34.0;
 
-/// The export under way, and the finished ones.
+/// The export in progress, and the finished ones.
 #[derive(Default)]
 pub(super) struct Jobs {
     pub(super) now: Option<(Format, Box<Export>)>,
@@ -25,7 +25,7 @@ pub(super) struct Jobs {
 }
 
 impl Model {
-    /// Does a slice of the job under way, after a frame that took `ms`.
+    /// Does a slice of the current job, after a frame that took `ms`.
     pub(super) fn work(&mut self, ms: f64) {
         let Some((format, mut export)) = self.jobs.now.take() else {
             return;

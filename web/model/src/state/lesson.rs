@@ -30,7 +30,7 @@ use crate::wording::markup;
 
 pub struct LessonProgress {
     pub lesson: Rc<Lesson>,
-    /// The lesson's place in the list of all lessons.
+    /// The lesson's index in the list of all lessons.
     pub number: usize,
     screens: Vec<Vec<Screen>>,
     /// The step that is shown, and which of its screens.
@@ -38,11 +38,12 @@ pub struct LessonProgress {
     screen: usize,
     script: Script,
     choices: Vec<Choice>,
-    /// The first half of a task for two nodes, if the student has done that by hand.
+    /// The first half of a two-node task, if the student has already done it by hand.
     begun: Option<Way>,
     mark: Mark,
     has_left: bool,
-    /// How many writes of a task that was started by hand the student may still mean to make.
+    /// How many more *Write* presses to ignore, because a task that was started by hand has already
+    /// made those writes.
     spare_writes: usize,
     /// For how long a figure has shown this screen.
     shown_ms: f64,
@@ -61,7 +62,7 @@ pub enum Phase {
     Running,
     /// Done, or the screen has no task.
     Done,
-    /// The student has taken the run elsewhere, and the text may no longer hold.
+    /// The student has left the lesson's path, so the text may no longer be true.
     Left,
 }
 
@@ -84,7 +85,7 @@ impl LessonProgress {
         format!("{}-{}", self.key(), self.screen().name)
     }
 
-    /// The key of what the screen says now: a task that is done gives way to its outcome.
+    /// The translation key of the screen's current text: the task, or its outcome once it is done.
     pub fn text_key(&self) -> String {
         if self.screen().has_task() && self.phase() == Phase::Done {
             format!("{}-done", self.screen_key())
@@ -357,7 +358,7 @@ impl Model {
         progress.names = self.names(progress.current());
         let key = progress.text_key();
         let named = |key: &str| markup::first_node(&self.words, &progress.text(&self.words, key));
-        // Before a task, its button may be all that names a node.
+        // Before a task, the button's label may be the only text that names a node.
         progress.moment = named(&key).or_else(|| named(&format!("{key}-task")));
         if progress.is_step_done() {
             self.course.record(progress.key(), 1 << progress.step);

@@ -11,7 +11,7 @@ use crate::command::OTTER;
 
 /// The client that writes the first value. It has the last letter, and leaves A to the visitor.
 const WRITER: ClientId = ClientId(26);
-/// How many interventions that takes.
+/// The number of interventions that writing the first value takes.
 pub(super) const OPENING: usize = 3;
 
 thread_local! {
@@ -20,7 +20,7 @@ thread_local! {
 
 #[derive(Clone)]
 pub struct Origin {
-    /// Tells the runs of one visit apart.
+    /// Distinguishes the runs of one visit.
     pub id: u64,
     /// Whether the run belongs to a lesson or a challenge.
     pub(super) is_borrowed: bool,
@@ -32,7 +32,7 @@ pub struct Origin {
     pub(super) first_run: (u8, u64),
     /// What the sender of the link has written for its reader.
     pub note: Option<String>,
-    /// How many interventions the link had that this run comes from.
+    /// The number of interventions in the link that this run was opened from.
     pub opened_with: Option<usize>,
     /// The address of a published page with the core that made the opened link.
     pub matching_page: Option<String>,
@@ -61,8 +61,9 @@ impl Origin {
 }
 
 impl Model {
-    /// Starts the run that every visit begins with. Among all panels, that is the servers' own Raft
-    /// in its first election. The first screen has a leader and a value instead.
+    /// Starts the run that every visit begins with. With all panels open, it shows the servers'
+    /// Raft configuration during its first election. The first screen has a leader and a value
+    /// instead.
     pub fn begin(&mut self) {
         let (nodes, seed) = self.origin.first_run;
         if self.ui.more && !self.ui.embedded {

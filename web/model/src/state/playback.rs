@@ -31,16 +31,16 @@ pub struct Playback {
     /// Whether a test has fixed the speed.
     is_fixed: bool,
     reading: Reading,
-    /// `None` starts with the present moment.
+    /// `None` means that a new one starts from the present moment.
     announcer: Option<Announcer>,
     /// For how long time has run since the last move, in microseconds at the normal pace.
     waited_us: f64,
     /// For how long nothing has happened, in microseconds of wall time.
     calm_us: f64,
-    /// The part of a microsecond that the last frame left over, in virtual time.
+    /// The fraction of a virtual microsecond left over from the last frame.
     rest: f64,
     pub until: Until,
-    /// Whether time stops at two leaders, or at the point of a scene.
+    /// Whether time stops at two leaders, or at a scene's key moment.
     pub(super) stops_at_point: bool,
     /// Whether the page has stopped time, rather than the visitor.
     pub(super) is_held: bool,
@@ -98,7 +98,8 @@ impl Playback {
         (self.speed, self.is_fixed, self.reading) = (speed, true, Reading::default());
     }
 
-    /// Stops time until the visitor acts. The visitor's own pause lasts beyond that.
+    /// Pauses until the visitor's next action. A pause that the visitor chose is not lifted by that
+    /// action.
     pub(super) const fn hold(&mut self) {
         self.is_held |= self.playing;
         self.playing = false;
@@ -115,7 +116,7 @@ impl Playback {
         (self.reading, self.announcer, self.waited_us) = (Reading::default(), None, 0.0);
     }
 
-    /// Notes a move. The page stopped time by itself, so it also lets it continue.
+    /// Resumes playback after a move, if the page paused it rather than the visitor.
     pub(super) fn resume_after_move(&mut self) {
         self.announcer.iter_mut().for_each(Announcer::note_move);
         self.playing |= self.is_held;

@@ -1,4 +1,4 @@
-//! The ways into the sandbox, and the runs that wait there while the visitor is elsewhere.
+//! Entering the sandbox, and keeping its runs while the visitor is elsewhere.
 
 use core::mem::{replace, take};
 
@@ -16,7 +16,7 @@ use crate::screens::BREAK;
 use crate::view_state::Tab;
 use crate::wording::markup;
 
-/// A run of the visitor's own, with all that they have made of it.
+/// A saved run of the visitor's, with its branches and interventions.
 pub(super) struct KeptRun {
     run: Run,
     origin: Origin,

@@ -1,4 +1,4 @@
-//! Stories of the model, without a browser.
+//! Scenario tests of the model, without a browser.
 
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::sim::judge::Judgement;
@@ -167,7 +167,7 @@ fn a_shared_run_shows_what_was_shown() {
     assert_eq!(other.focus.selection, message);
     assert_eq!(other.console.client, Some(ClientId(1)));
     assert_eq!(other.run.current().name.as_deref(), Some("two views"));
-    // What does not exist is not shown, and a name has its limit.
+    // Things that do not exist in the run are ignored, and names are limited in length.
     for (text, lie) in [
         ("&at=2", "&at=9"),
         ("&client=1", "&client=999"),

@@ -47,7 +47,8 @@ impl UiState {
         (self.notice, self.explained_ms) = (Some(Notice::NoEffect(key)), 0.0);
     }
 
-    /// Lets time run for `ms`. A reason such as "no leader" soon ceases to be true.
+    /// Expires a notice after `ms` more of playback. A reason such as "no leader" soon stops being
+    /// true.
     pub(super) fn age_notice(&mut self, ms: f64) {
         self.explained_ms += ms;
         let is_old = self.explained_ms > EXPLAINED_MS;

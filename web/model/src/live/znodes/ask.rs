@@ -1,4 +1,4 @@
-//! Requests of the znode browser, each with what its answer is for.
+//! Requests of the znode browser, each tagged with its purpose.
 
 use bytes::Bytes;
 use otterkeeper_sim::request::{Read, ReadKind, Request};
@@ -48,7 +48,7 @@ pub(super) fn join(parent: &str, name: &str) -> String {
     path::prefix(parent).into_owned() + name
 }
 
-/// The paths from the root down to this one.
+/// The ancestors of a path from the root down, including the path itself.
 pub fn lineage(mut path: &str) -> Vec<&str> {
     let mut paths = vec![path];
     while path != "/" {

@@ -30,9 +30,10 @@ pub struct Chosen {
     pub(super) editor: Option<Editor>,
     /// Why it cannot be read.
     pub error: Option<Error>,
-    /// A Stat does not tell a container or a time to live, so the server is asked for the kind too.
+    /// A Stat does not identify container and TTL znodes, so the create mode is requested
+    /// separately.
     pub mode: Option<CreateMode>,
-    /// Known if it is younger than the server's start.
+    /// The last change, if it happened after the server started.
     pub last: Option<ChangeRecord>,
     /// The list, and the Stat that came with it. An administrator of the znode gets both without
     /// the right to read.
@@ -42,7 +43,7 @@ pub struct Chosen {
     /// The first contenders in order of arrival, if it is a lock.
     pub contenders: Vec<Contender>,
     pub contender_count: usize,
-    /// Whether it has too many contenders to tell their order.
+    /// Whether it has too many contenders to determine their order.
     pub has_too_many: bool,
     /// The session that owns an ephemeral znode.
     pub owner: Option<SessionStatus>,
@@ -118,7 +119,7 @@ impl Chosen {
         (Purpose::Detail(self.path.clone(), detail), request)
     }
 
-    /// Takes an answer, and gives what has to be asked next.
+    /// Handles a reply, and returns the follow-up requests.
     pub(super) fn answered(&mut self, of: Detail, result: Result<Response, Error>) -> Vec<Ask> {
         match (of, result) {
             (Detail::Quota(mut lookup), result) => {

@@ -53,7 +53,7 @@ impl Deletion {
         found.iter().map(|path| children_of(path)).collect()
     }
 
-    /// Deletes what was counted: all of it or nothing.
+    /// Deletes the counted znodes atomically.
     pub(super) fn request(&self) -> Option<Request> {
         let paths = self.paths.iter().rev().cloned();
         let deletes = paths.map(|path| Op::Delete { path, version: -1 });

@@ -95,7 +95,7 @@ impl Editor {
         self.draft.as_ref().is_some_and(|all| all.starts_with(BOM))
     }
 
-    /// Takes what the server has now. A draft stays.
+    /// Updates the stored value from the server, and keeps any draft.
     pub(super) fn store(&mut self, value: Value) {
         self.stored = value;
         if self.is_stale() && !self.is_changed() {
@@ -103,7 +103,7 @@ impl Editor {
         }
     }
 
-    /// Takes what a save has stored. The visitor may have typed on meanwhile.
+    /// Records a successful save. The visitor may have kept typing meanwhile.
     pub(super) fn saved(&mut self, value: Value) {
         self.stored = value;
         self.rebase();

@@ -23,7 +23,7 @@ pub fn tokens(mut line: &str) -> Vec<(Option<&'static str>, &str)> {
     tokens
 }
 
-/// Where the string ends with which a line begins.
+/// The end of the JSON string at the start of a line.
 fn string_end(line: &str) -> usize {
     let mut is_escaped = true;
     let end = line.bytes().position(|byte| {

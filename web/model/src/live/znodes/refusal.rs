@@ -10,7 +10,7 @@ use crate::i18n::Words;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Refusal {
     Error(Error),
-    /// The server's own words for an error that has several causes.
+    /// The server's message for an error that has several causes.
     Cause(String),
     Path(InvalidPath),
     /// A hard limit of the quota of this subtree: the key of its text, the usage and the limit.

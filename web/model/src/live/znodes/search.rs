@@ -14,14 +14,14 @@ use super::tree::{Node, Row};
 const MATCHES: usize = 200;
 const ZNODES: u64 = 200_000;
 const REQUESTS: usize = 5_000;
-/// Requests under way at a time.
+/// The maximum number of requests in flight.
 const WINDOW: usize = 8;
 const PAGE: u32 = 1_000;
 
 #[derive(Default)]
 pub struct Search {
     pub query: String,
-    /// Tells the answers to this search from late ones to earlier searches.
+    /// Distinguishes replies to this search from late replies to earlier ones.
     number: u64,
     waiting: VecDeque<List>,
     sent: usize,
@@ -43,7 +43,7 @@ impl Search {
             number: self.number + 1,
             ..Self::default()
         };
-        // The beginning of a whole path is looked up directly, which works in a tree of any size.
+        // A prefix of an absolute path is looked up directly, which works in a tree of any size.
         if let Some((parent, prefix)) = self.query.rsplit_once('/') {
             let parent = if parent.is_empty() { "/" } else { parent };
             if path::is_valid(parent) && (parent != "/" || !prefix.is_empty()) {

@@ -27,7 +27,8 @@ impl Children {
         self.znodes.partition_point(|one| *one.name <= *name)
     }
 
-    /// Takes the children that follow this name. If there are more, what is known of those stays.
+    /// Stores a page of the children after this name. If `more` follow, the known later children
+    /// are kept.
     fn take(&mut self, after: &str, znodes: Vec<Listed>, more: bool) {
         let last = znodes.last().filter(|_| more);
         let end = last.map_or(self.znodes.len(), |last| self.up_to(&last.name));
@@ -113,8 +114,8 @@ impl Tree {
         Some(list(path, "", (known + 1).clamp(PAGE, READ_AGAIN)))
     }
 
-    /// Reads the next part of what is opened again. A watch on a znode reports which children it
-    /// has, but not their own children.
+    /// Refreshes the next batch of expanded znodes, round-robin. A watch reports changes to a
+    /// znode's children, but not to its grandchildren.
     pub(super) fn look_again(&mut self) -> Option<Ask> {
         let (path, after) = &self.last_read;
         let known = self.lists.get(path);
@@ -134,8 +135,7 @@ impl Tree {
         Some(ask)
     }
 
-    /// The rows from the top down. `chosen` has one even if it lies beyond the pages that were
-    /// read.
+    /// The rows from the top down. `chosen` has one even if it is beyond the pages that were read.
     pub(super) fn rows(&self, chosen: &str) -> Vec<Row> {
         let mut rows = Vec::new();
         self.add("/".to_owned(), None, &lineage(chosen), &mut rows);

@@ -7,7 +7,7 @@ use core::str;
 pub(crate) const SHOWN: usize = 64 << 10;
 /// Bytes on a line of hexadecimal digits.
 pub const HEX_LINE: usize = 16;
-/// Unicode's picture of a carriage return.
+/// The Unicode control picture for a carriage return.
 const CR_SIGN: &str = "\u{240d}";
 
 /// How bytes are written in the editor.

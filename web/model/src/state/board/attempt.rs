@@ -11,9 +11,9 @@ use crate::state::lesson::conditions;
 use crate::state::{Action, Intervene, Model, Travel};
 use crate::wording::describe_event;
 
-/// Stands for the moves in the address of a challenge's solution.
+/// Replaces the list of moves in the address of a challenge's solution.
 pub const SOLUTION: &str = "solution";
-/// The limit of moves, which bounds the work of opening a link.
+/// The maximum number of moves, which bounds the work of opening a link.
 const MOVES: usize = 40;
 
 pub struct Attempt {
@@ -26,7 +26,7 @@ pub struct Attempt {
     pub is_solution: bool,
     /// The goals that are left, the next one last.
     goals: Vec<Goal>,
-    /// When the move under way ends, and what ends it earlier.
+    /// When the current move ends, and the condition that ends it earlier.
     turn: Option<(Span, Option<Progress>)>,
     /// The last event that the goals have observed.
     observed: u64,
@@ -45,7 +45,7 @@ impl Attempt {
         !self.is_solved() && !self.is_solution && !self.is_out_of_moves()
     }
 
-    /// When the move under way ends.
+    /// When the current move ends.
     pub fn deadline(&self) -> Option<Span> {
         self.turn.as_ref().map(|(end, _)| *end)
     }
@@ -110,7 +110,7 @@ impl Model {
         true
     }
 
-    /// Skips to the end of the move under way.
+    /// Skips to the end of the current move.
     pub(super) fn finish_turn(&mut self) {
         while let Some(end) = self.course.attempt.as_ref().and_then(Attempt::deadline) {
             self.run.step_until(end);
@@ -118,7 +118,7 @@ impl Model {
         }
     }
 
-    /// Ends the move under way if its time is up, or if it has solved the challenge.
+    /// Ends the current move if its time is up, or if it has solved the challenge.
     pub(crate) fn judge_attempt(&mut self) {
         let run = &self.run;
         let Some(attempt) = &mut self.course.attempt else {
@@ -151,7 +151,7 @@ impl Model {
         }
     }
 
-    /// Why the last move has led nowhere, if the picture does not tell.
+    /// Why the last move made no progress, if the stage does not make that obvious.
     pub fn setback(&self) -> Option<String> {
         let attempt = self.course.attempt.as_ref()?;
         if attempt.moves.is_empty() || attempt.turn.is_some() || attempt.is_solved() {

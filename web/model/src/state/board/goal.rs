@@ -1,7 +1,7 @@
 //! Judges a step of a challenge by the simulator's state and events, whatever the moves were.
 //!
-//! Besides the core's conditions, a step may check `overwritten`, `one copy` or `stale write`.
-//! With `lasts SPAN`, its conditions must go on holding for that long after a move has ended.
+//! Besides the core's conditions, a step may check `overwritten`, `one copy` or `stale write`. With
+//! `lasts SPAN`, its conditions must keep holding for that long after a move has ended.
 
 use otterkeeper_sim::base::id::{Index, LogId};
 use otterkeeper_sim::base::time::Span;
@@ -83,7 +83,7 @@ impl Goal {
     }
 }
 
-/// Lets a copy of the cluster run on.
+/// Whether the conditions keep holding for `span`, checked on a copy of the cluster.
 fn lasts(progress: &Progress, sim: &Sim, span: Span) -> bool {
     let (mut future, end) = (sim.clone(), sim.now() + span);
     while progress.is_done(&future) {

@@ -46,7 +46,7 @@ fn every_solution_works_at_any_pace_and_only_bugs_break_guarantees() {
                 "{name}"
             );
             assert_eq!(model.planted().is_some(), board.is_rule(), "{name}");
-            // Two of the bugs cost only progress.
+            // Two of the bugs violate only liveness.
             let breaks = board.is_rule() && !["equal-timeouts", "no-pre-vote"].contains(&name);
             assert_eq!(model.broken_guarantee().is_some(), breaks, "{name}");
         }

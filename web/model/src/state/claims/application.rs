@@ -20,7 +20,7 @@ const AFTERMATH: Span = Span::from_ms(12_000);
 const ROUTINE: [&str; 4] = ["app-added", "app-took", "app-locked", "app-connected"];
 /// The moves that are news only until the application does something.
 const ASIDES: [&str; 4] = ["app-woken", "app-restarted", "app-relinked", "app-node"];
-/// The events that the scenes lead to. Time stops at the first one after a move.
+/// The key moments that the scenes lead up to. Time stops at the first one after a move.
 const POINTS: [&str; 4] = ["app-retook", "app-caught-up", "app-master", "app-rejected"];
 
 impl Model {
@@ -53,7 +53,7 @@ impl Model {
         })
     }
 
-    /// Whether the last move has led to one of the scenes' points.
+    /// Whether the last move has led to one of the scenes' key moments.
     pub(crate) fn has_made_point(&self) -> bool {
         let events = self.aftermath_of_move().0.iter();
         let mut happenings = events.filter_map(|event| self.happening(event));
@@ -73,7 +73,7 @@ impl Model {
         (&journal[..count], (self.sim().now() < end).then_some(end))
     }
 
-    /// The latest effect of the last move, until its point. After that, the scene is routine.
+    /// The latest effect of the last move, until its key moment is reached.
     fn consequence(&self) -> Option<Happening> {
         let (events, end) = self.aftermath_of_move();
         if end.is_none() || self.has_made_point() || self.has_added_job() {

@@ -119,7 +119,8 @@ impl Model {
                 RecipeCommand::Join { path: group } if group == parent => {
                     Some(format!("server-{}", client_name(self.owner_of(path)?)))
                 }
-                // An entry's number is not its job's, so it goes by the name of its job.
+                // A queue entry's sequence number differs from its job's number, so show the job's
+                // name.
                 RecipeCommand::Take { .. }
                     if self.scene().is_some() && [JOBS, CLAIMS].contains(&parent) =>
                 {
@@ -131,7 +132,8 @@ impl Model {
         renamed.unwrap_or(name)
     }
 
-    /// The value of an entry in the scene's queue. One that is gone was taken before.
+    /// The value of an entry in the scene's queue. If the znode is gone, the value comes from the
+    /// event in which a worker took it.
     fn job_of(&self, entry: &str) -> Option<&[u8]> {
         if let Some(znode) = self.newest_tree()?.get(&format!("{JOBS}/{entry}")) {
             return znode.data();

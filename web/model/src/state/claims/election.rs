@@ -11,7 +11,7 @@ use crate::state::observed::last_move::MoveKind;
 use crate::state::observed::majority::{reached_by, working_leader};
 use crate::state::{Model, is_up, new_role, raft_note, together};
 
-/// How many terms without a winner are told step by step.
+/// How many terms without a winner are narrated step by step.
 const TERMS: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,7 +21,7 @@ pub(crate) enum Ballot {
     PreVote,
     /// The newest term has one candidate.
     Asks(NodeId, Term),
-    /// The same in a handover, for which no ring has run out.
+    /// The same during a leadership transfer, where no election timer has expired.
     Successor(NodeId, Term),
     /// The only candidate can no longer win.
     Refused(NodeId, Refusal),
@@ -36,7 +36,7 @@ pub(crate) enum Refusal {
     LogBehind,
 }
 
-/// The end of a leadership that its node has outlived.
+/// A leader's step-down, as opposed to its crash.
 #[derive(Clone, Copy)]
 pub(crate) struct StepDown {
     pub(crate) node: NodeId,
@@ -47,7 +47,7 @@ pub(crate) struct StepDown {
 }
 
 impl Model {
-    /// The state of the election, if it is one to tell. Real nodes do not report their votes.
+    /// The state of the election, if it is worth narrating. Real nodes do not report their votes.
     pub(crate) fn ballot(&self) -> Option<Ballot> {
         let sim = Some(self.sim()).filter(|_| self.is_simulated())?;
         let group = together(sim);

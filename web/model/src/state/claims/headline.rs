@@ -41,7 +41,7 @@ impl Model {
         member.is_some_and(|member| member.role == Role::Leader && Some(member.term) < newest())
     }
 
-    /// Whether a run with PreVote shows it, as only lessons and all panels do.
+    /// Whether PreVote is shown, which happens only in lessons and with all panels open.
     pub(crate) fn shows_pre_vote(&self) -> bool {
         self.ui.more || self.course.learning
     }
@@ -155,7 +155,7 @@ mod tests {
     use crate::state::{Client, Intervene, ObservedAction, Outcome, Travel};
     use otterkeeper_sim::base::time::Span;
 
-    /// Plays until the headline begins or ends with these words.
+    /// Plays until the headline contains these words.
     fn watch(model: &mut Model, words: &str) -> Headline {
         for _ in 0..2_000 {
             let headline = model.headline();

@@ -14,7 +14,7 @@ use crate::state::Model;
 
 const YES: &str = "\u{2713}";
 const NO: &str = "\u{d7}";
-/// The columns that a value may take.
+/// The maximum display width of a value, in columns.
 const VALUE: usize = 10;
 
 /// The text on a message, and the term whose colour it has.
@@ -93,7 +93,7 @@ fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<T
     }
 }
 
-/// An entry is named in flight if it is named in the logs.
+/// An in-flight entry gets a label only if the log table labels it too.
 fn of_entry(model: &Model, entry: &Entry) -> Option<String> {
     model
         .is_listed(entry)
@@ -104,7 +104,7 @@ fn value(label: &str) -> Option<String> {
     command::is_write(label).then(|| clipped(&command::short(label), VALUE))
 }
 
-/// A request in a word or two. On the ZooKeeper stage, its way shows the path.
+/// A request in a word or two. On the ZooKeeper stage, the message's route already shows the path.
 fn asked(request: &Request) -> Option<String> {
     let set = |data: &[u8]| format!("set {}", clipped(&command::show(Some(data)), VALUE));
     match request {

@@ -1,6 +1,6 @@
 //! The table of the logs, grouped by island. It starts at index 1 and has no holes: writes and
-//! conflicts are labelled, other entries are narrow, and a long run of those is folded. Outside all
-//! panels, bookkeeping shrinks to slivers.
+//! conflicts are labelled, other entries are narrow, and a long run of those is folded. Unless all
+//! panels are open, bookkeeping entries shrink to slivers.
 
 use otterkeeper_sim::base::id::{Index, LogId, NodeId};
 use otterkeeper_sim::raft::message::{Entry, Payload};
@@ -9,8 +9,8 @@ use crate::command;
 use crate::state::observed::TAIL;
 use crate::state::{Copies, Model};
 
-/// Widths in pixels, as the style sheet has them: of the whole table until it is measured, of the
-/// least that is roomy, and of the captions of a split.
+/// Widths in pixels, matching the style sheet: the whole table before it is measured, the narrowest
+/// table that counts as roomy, and the captions of a split.
 const USUAL: usize = 1_280;
 const ROOMY: usize = 700;
 const CAPTION: usize = 220;
@@ -92,7 +92,7 @@ pub enum Cell {
     Entry(LogId, String, EntryStatus),
 }
 
-/// What has become of an entry, as far as its node has learned.
+/// The status of an entry, as far as its node knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EntryStatus {
     Unsynced,
@@ -127,7 +127,7 @@ impl Model {
             let newest = self.newest_write(island).filter(|_| has_captions);
             let mut caption = newest.map(|copies| (copies, island.len()));
             for &node in island {
-                // A fold looks like the last of its entries that the node has.
+                // A folded column takes the look of the last of its entries that the node has.
                 let end = self.log_ends(node).0;
                 let shown = |column: &Column| Index(end.0.clamp(column.first, column.last));
                 let mut cells =
@@ -175,7 +175,7 @@ impl Model {
                 .any(|(a, b)| a.id != b.id)
         };
         let conflict = tail.clone().find(differs);
-        // Where the logs part, or parted until a node discarded its entries.
+        // The index at which the logs diverge, or did until a node discarded its entries.
         let fork = conflict.or(lost.filter(|index| *index <= last));
         let mut listed = tail.rev().filter(|index| {
             Some(*index) != fork && entries(*index).any(|entry| self.is_listed(entry))

@@ -20,7 +20,7 @@ const DRAWN: usize = 80;
 /// The room that a message without a label needs.
 const SMALL: Point = at(14.0, 14.0);
 
-/// Gives a message's way on the stage, unless the stage does not show it.
+/// Returns a message's route on the stage, or `None` if the stage does not show it.
 pub type Ways<'a> = Box<dyn Fn(&Packet) -> Option<Curve> + 'a>;
 
 pub struct Parcel {
@@ -35,7 +35,7 @@ pub struct Parcel {
 impl Model {
     pub fn parcels(&self) -> Vec<Parcel> {
         let (cluster, way) = (self.cluster(), self.ways());
-        // Where time stops in an election, the lines and tallies tell how it stands.
+        // When time stops during an election, the vote lines and tallies already show its state.
         let is_tallied = !self.playback.playing
             && !self.ui.more
             && (!self.votes_cast().is_empty() || self.winner().is_some());

@@ -1,5 +1,5 @@
-//! The two lines above the raft. They answer the visitor's last move, step by step until its point,
-//! and depend on the run's present moment alone.
+//! The two lines above the raft. They describe the effects of the visitor's last move step by step,
+//! up to its key moment, and depend on the run's present moment alone.
 
 mod cuts;
 mod leaderless;
@@ -25,13 +25,13 @@ use crate::wording::intervention_text;
 pub(crate) struct Narration {
     pub(crate) text: String,
     pub(crate) detail: String,
-    /// The end of the second line. It can change without making the line a new one to read.
+    /// A suffix of the second line. Changing it does not restart the line's reading time.
     pub(crate) extra: String,
     /// The node that the text names.
     pub(crate) node: Option<NodeId>,
     /// The node whose votes the detail counts.
     pub(crate) winner: Option<NodeId>,
-    /// Whether the point of the last move is still to come.
+    /// Whether the key moment of the last move is still to come.
     pub(crate) is_step: bool,
     /// When these lines end even if no event happens.
     pub(crate) until: Option<Time>,
@@ -105,7 +105,7 @@ impl Model {
         }
     }
 
-    /// What has come of a move, while the cluster has a leader that can commit.
+    /// Narrates the result of a move while the cluster has a leader that can commit.
     fn answer(&self, last: &LastMove, leader: NodeId) -> Narration {
         if last.kind == MoveKind::Write {
             return self.write_progress(last, leader);
@@ -130,7 +130,7 @@ impl Model {
     fn after_election(&self, last: &LastMove, leader: NodeId, won: u64) -> Narration {
         let victory = self.victory(last, leader, won);
         let view = self.sim().node(leader);
-        // A new leader's first commit leaves its victory some time on the stage.
+        // Keep reporting a new leader's victory until its first commit.
         let has_committed = view.is_some_and(|view| {
             view.entry(view.commit())
                 .is_none_or(|entry| entry.id.term == view.term())

@@ -8,7 +8,7 @@ use crate::layout::geometry::Curve;
 use crate::layout::tree::{TreeLayout, is_drawn};
 use crate::state::{Guest, Model};
 
-/// How many threads of a kind a client has at most.
+/// The maximum number of threads of one kind per client.
 const THREADS: usize = 8;
 
 /// What connects a client with a znode.
@@ -16,7 +16,7 @@ const THREADS: usize = 8;
 pub enum Tie {
     /// The session has ended, and its ephemeral znode with it.
     Snapped,
-    /// The watch has fired, and its notification is on its way.
+    /// The watch has fired, and its notification is in flight.
     Rings,
     Notified,
     Watches,
@@ -32,7 +32,7 @@ pub struct Thread {
 }
 
 impl Model {
-    /// Whether the lesson about sessions and watches is under way. Elsewhere, colours are enough.
+    /// Whether the lesson about sessions and watches is in progress. Elsewhere, colours are enough.
     pub fn shows_threads(&self) -> bool {
         let lesson = self.course.lesson.as_ref();
         lesson.is_some_and(|progress| progress.lesson.name == "zookeeper")
@@ -107,7 +107,7 @@ impl Model {
             });
             ties.push((if rings { Tie::Rings } else { Tie::Watches }, path));
         }
-        // A watch that has been renewed takes the same way.
+        // A renewed watch would be drawn along the same curve, so it replaces the notification.
         let notified = self
             .notification(id)
             .map(|event| group_of_member(event).unwrap_or(&event.path));

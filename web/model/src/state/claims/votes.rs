@@ -54,7 +54,7 @@ impl Model {
         self.shown_narration().winner
     }
 
-    /// The votes that candidates have been given by others, if time stands still.
+    /// The votes that candidates have been given by others, while time is paused.
     pub fn votes_cast(&self) -> Vec<Vote> {
         if self.playback.playing || self.is_real() {
             return Vec::new();

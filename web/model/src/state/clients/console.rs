@@ -29,8 +29,7 @@ pub struct Console {
     pub client: Option<ClientId>,
     /// Whether the next client repeats a call whose reply was lost.
     pub repeat: bool,
-    /// Lines of the console that come from the page and not from a client, with the event that they
-    /// follow.
+    /// Console lines produced by the page itself, with the event that they follow.
     page_lines: Vec<(u64, Line)>,
     /// The events of the reads that were typed with `-s`.
     with_stat: Vec<u64>,
@@ -177,8 +176,7 @@ impl Model {
         paths.chunks(DELETED_AT_ONCE).map(request).collect()
     }
 
-    /// What a script would mean by this line: for the selected client first, and else for the
-    /// cluster.
+    /// Parses a line as a script: first as a command for the selected client, then for the cluster.
     fn scripted(&mut self, typed: &str, command: String) -> Result<Vec<SimAction>, Mistake> {
         let before = self.console.client;
         let (client, mut interventions) = self.addressed();
@@ -202,7 +200,7 @@ impl Model {
         }
     }
 
-    /// Lets a line that begins with a letter mean the client that has this letter on the stage.
+    /// Resolves a leading letter to the client that has this letter on the stage.
     fn with_own_client(&self, line: &str) -> String {
         let [letter, b' ', ..] = *line.as_bytes() else {
             return line.to_owned();
@@ -216,7 +214,8 @@ impl Model {
         }
     }
 
-    /// The client that gets the commands, with what opens it if there is none.
+    /// The client that receives the commands, and the actions that open it if it does not exist
+    /// yet.
     fn addressed(&mut self) -> (ClientId, Vec<SimAction>) {
         match self
             .console
@@ -228,8 +227,8 @@ impl Model {
         }
     }
 
-    /// Selects a client of the page that is connected to a node. If there is none, comes with what
-    /// opens one.
+    /// Selects a client of the page that is connected to a node. If there is none, also returns the
+    /// actions that open one.
     pub(super) fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<SimAction>) {
         if let Some(client) = self.client_at(node) {
             self.console.client = Some(client);
@@ -240,7 +239,7 @@ impl Model {
         let open = if !self.console.repeat {
             SimAction::OpenClient { client, node }
         } else {
-            // The client tries the other nodes in a circle, as other clients do.
+            // The client tries the other nodes round-robin, as other clients do.
             let nodes = u64::from(self.run.nodes);
             let after = |place| NodeId((node.0 - 1 + place) % nodes + 1);
             SimAction::OpenClientWith {
@@ -254,7 +253,7 @@ impl Model {
         (client, vec![open])
     }
 
-    /// Each client of a run has a number of its own, also after its end.
+    /// A client ID that this run has not used. IDs are never reused, even after a client ends.
     pub(super) fn unused_client(&self) -> ClientId {
         // A script's client with the same letter may exist, or be yet to come in a lesson.
         let first = if self.course.lesson.is_some() {

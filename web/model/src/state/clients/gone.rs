@@ -11,7 +11,7 @@ pub struct GoneClient {
     pub id: ClientId,
     pub node: NodeId,
     pub session: SessionId,
-    /// What is left of its session, as the leader counts it.
+    /// The remaining time of its session, by the leader's clock.
     pub left: Span,
 }
 

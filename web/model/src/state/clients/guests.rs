@@ -22,7 +22,7 @@ pub struct Guest {
     pub is_gone: bool,
 }
 
-/// Where the clients stand on the Raft stage.
+/// The clients' positions on the Raft stage.
 #[derive(Default)]
 pub struct Seating {
     /// The clients that have room, and whether that is enough for a card.
@@ -129,7 +129,7 @@ impl Model {
         seating
     }
 
-    /// A client's last call in short, and what became of it.
+    /// A summary of a client's last call, and its outcome.
     pub fn last_call(&self, id: ClientId) -> Option<(String, Outcome)> {
         if let Some(dev) = self.shown_dev() {
             return dev.last_call(id);
@@ -188,7 +188,7 @@ impl Model {
             return (None, false);
         };
         let Some(found) = cluster.sessions(leader).find(|other| other.id == session) else {
-            // A new leader may not have applied the session's beginning yet.
+            // A new leader may not have applied the entry that opened the session yet.
             let applied = |id| cluster.member(id).map(|member| member.applied);
             return (
                 None,

@@ -1,5 +1,4 @@
-//! Whether one order explains all answers that clients got up to this moment, as the core judges
-//! it.
+//! The core's linearizability verdict on all replies that clients have received so far.
 
 use otterkeeper_sim::sim::judge::Judgement;
 
@@ -37,8 +36,7 @@ impl Model {
         self.judged.of == Some((self.run.branch, self.run.sim.events()))
     }
 
-    /// Judges the present moment: at once while the run stands still, and now and then while it
-    /// plays.
+    /// Checks the present moment: at once while the run is paused, and periodically while it plays.
     pub fn judge_when_due(&mut self, ms: f64) {
         self.judged.age += ms;
         if !self.is_judged() && (!self.playback.playing || PAUSE_MS <= self.judged.age) {

@@ -11,7 +11,7 @@ use crate::state::observed::majority::reached_by;
 use crate::state::timeline::writes::Write;
 use crate::state::{Guest, Model};
 
-/// The limit of events while clients open their sessions.
+/// The maximum number of events to run while clients open their sessions.
 const OPENING_EVENTS: usize = 2_000;
 
 /// The value of the visitor's write with this number.
@@ -113,7 +113,7 @@ impl Model {
         }
     }
 
-    /// Whether a write has no way to this leader until something is repaired.
+    /// Whether a write cannot reach this leader until a fault is repaired.
     pub(crate) fn is_stuck(&self, write: &Write, leader: NodeId) -> bool {
         if write.end.is_some() || write.holders.contains(&leader) {
             return false;
@@ -173,8 +173,8 @@ impl Model {
         }
     }
 
-    /// Has the clients of stuck writes give up. Otherwise these would reach the leader after the
-    /// repair, and replace what the majority has written meanwhile.
+    /// Makes the clients of stuck writes give up. Otherwise those writes would reach the leader
+    /// after the repair, and overwrite what the majority has written meanwhile.
     pub(crate) fn giving_up(&self) -> Vec<SimAction> {
         let Some(leader) = self.working_leader() else {
             return Vec::new();
@@ -184,7 +184,7 @@ impl Model {
             !view.repeat
                 && own.any(|write| write.abandoned.is_none() && self.is_stuck(write, leader))
         };
-        // Without a connection a client holds its write back, and only its end drops that.
+        // A disconnected client queues its write, and only ending the client drops it.
         let give_up = |view: ClientView| {
             if view.attached {
                 SimAction::DropClient(view.id)

@@ -15,10 +15,10 @@ const DRAWS: usize = 16;
 /// For how many events a trial is followed.
 const EVENTS: u64 = 1_000;
 
-/// How long to wait before `split`, and what to add to it, for `writer` to get its reply, and its
-/// side the value, while the old leader still leads.
-/// If all timeouts of the `majority` are too long, one of its nodes is made to time out, which has
-/// it draw a new one. If nothing helps, the split stays as it is.
+/// Returns how long to wait before `split`, and which actions to add, so that `writer` gets its
+/// reply and its side applies the value while the old leader still leads. If all election timeouts
+/// of the `majority` are too long, one of its nodes is forced to time out and draw a new one. If
+/// nothing works, the split is left unchanged.
 pub(crate) fn rehearse(
     sim: &Sim,
     split: &[SimAction],

@@ -100,7 +100,7 @@ impl Model {
         ways
     }
 
-    /// If an action has made these interventions in one of the ways, runs the task in its place.
+    /// If the interventions that an action made match one of `ways`, runs the task instead.
     pub(crate) fn follow_hand(&mut self, ways: &[Way], action: &Action, made: &[SimAction]) {
         let Some(way) = ways.iter().find(|way| self.is_way(way, action, made)) else {
             return;
@@ -163,7 +163,7 @@ impl Model {
     }
 }
 
-/// Whether an intervention of the student does what one of the script does. Any client will do.
+/// Whether the student's intervention is equivalent to the script's. The client does not matter.
 fn does(made: &SimAction, wanted: &SimAction) -> bool {
     match (made, wanted) {
         (SimAction::Rejoin(_) | SimAction::Heal { .. }, SimAction::HealAll) => true,

@@ -1,5 +1,5 @@
-//! Who a lesson's texts can name. Which node leads, or which client holds a lock, differs from run
-//! to run.
+//! The nodes and clients that a lesson's texts can name. Which node leads, or which client holds a
+//! lock, differs from run to run.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
@@ -20,7 +20,8 @@ const NODE_NAMES: [&str; 6] = [
     "target",
 ];
 const CLIENT_NAMES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
-/// Stands for somebody who does not exist, after a visitor has left the lesson's path.
+/// The placeholder for a node or client that does not exist because the visitor has left the
+/// lesson's path.
 pub(super) const NOBODY: &str = "\u{2026}";
 
 impl Model {

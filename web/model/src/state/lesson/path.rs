@@ -6,7 +6,7 @@ use otterkeeper_sim::sim::{EventDetail, TimedAction};
 use crate::state::claims::label;
 use crate::state::{Model, Run};
 
-/// The moment at which the script has left the run.
+/// The state of the run when the script last acted on it.
 pub(super) struct Mark {
     event: u64,
     time: Time,

@@ -1,4 +1,4 @@
-//! Runs a step's script: in view for a task, and at once to reach a later screen.
+//! Runs a step's script: visibly for a task, or instantly to reach a later screen.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{Order, Progress, WAIT_LIMIT};
@@ -7,7 +7,7 @@ use super::path::Mark;
 use super::{LessonProgress, Phase, conditions};
 use crate::state::{Model, Run};
 
-/// The limit of events that a step may wait for while it is carried out at once.
+/// The maximum number of events that a step may wait for when it runs instantly.
 const ORDER_EVENTS: u64 = 200_000;
 
 /// How far the script of a step has come.
@@ -78,8 +78,8 @@ impl Model {
         self.playback.playing |= progress.phase() == Phase::Running;
     }
 
-    /// Notes that time has moved on under a running task, and carries out the lines that are due.
-    /// After the last one, time stops for the reader.
+    /// Advances the running task by executing the script lines that are due. After the last one,
+    /// time stops for the reader.
     pub(crate) fn direct(&mut self) {
         let is_running = |progress: &mut LessonProgress| progress.phase() == Phase::Running;
         let Some(mut progress) = self.course.lesson.take_if(is_running) else {

@@ -11,7 +11,7 @@ use crate::screens::BREAK;
 use crate::state::{Client, Intervene, Travel, Ui};
 use crate::view_state::Selection;
 
-/// The most words of a screen's text, and of its button.
+/// The maximum number of words in a screen's text, and in its button.
 const WORDS: usize = 30;
 const BUTTON_WORDS: usize = 6;
 /// The longest that a lesson's task may keep a visitor waiting, in ms.
@@ -39,7 +39,8 @@ fn finish(model: &mut Model, ms: f64) -> f64 {
     waited
 }
 
-/// Presses the button to the end of the lesson. `look` gets every text, with the wait for it.
+/// Presses the button to the end of the lesson. `look` is called for every text, with the time
+/// spent waiting for it.
 fn press_through(model: &mut Model, ms: f64, mut look: impl FnMut(&mut Model, f64)) {
     loop {
         if progress(model).screen().has_task() {

@@ -19,18 +19,18 @@ pub enum ObservedAction {
 pub struct Election {
     pub term: Term,
     pub winner: NodeId,
-    /// What was done to the leader before, or to the network, and when in ms.
+    /// The preceding action against the leader or the network, and its time in ms.
     pub after: Option<(ObservedAction, u64)>,
-    /// In ms.
+    /// The time of the election in ms.
     pub at: u64,
 }
 
-/// The deeds and elections of a run, or of real nodes since the page was opened.
+/// The actions and elections of a run, or of real nodes since the page was opened.
 #[derive(Clone, Default, Debug)]
 pub struct Chronicle {
     pub elections: Vec<Election>,
     pub(crate) last: Option<ObservedAction>,
-    /// The last deed that broke something, and when in ms.
+    /// The last action that caused a fault, and its time in ms.
     pub fault: Option<(ObservedAction, u64)>,
     /// What may cause the next election.
     pub(crate) cause: Option<(ObservedAction, u64)>,
@@ -84,8 +84,8 @@ impl Chronicle {
     }
 }
 
-/// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask
-/// at every drawing.
+/// A cached chronicle of a branch up to an event. The journal is long, and several components need
+/// the chronicle on every redraw.
 #[derive(Clone, Default)]
 pub(crate) struct Chronicled {
     branch: usize,

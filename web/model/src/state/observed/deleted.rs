@@ -12,7 +12,7 @@ use crate::state::{LessonProgress, Model, Phase};
 const COMPARED: usize = 100;
 const SHOWN_IN_SCENES: Span = Span::from_ms(8_000);
 
-/// The tree as the last intervention found it.
+/// The tree just before the last intervention.
 #[derive(Default)]
 pub(crate) struct EarlierTree {
     /// The branch and the event of that intervention.
@@ -50,7 +50,8 @@ impl Model {
             znode.stat().czxid <= node.applied()
                 && node.machine().tree().get(znode.path()).is_none()
         };
-        // A scene deletes znodes all the time, so it keeps only those that a fault has just cost.
+        // A scene deletes znodes all the time, so it keeps only those that a fault has just
+        // removed.
         let last = self.run.interventions().last();
         let is_recent =
             last.is_some_and(|event| self.sim().now().since(event.time) < SHOWN_IN_SCENES);

@@ -1,4 +1,4 @@
-//! The visitor's last move, which the headline has to answer.
+//! The visitor's last move, which the headline must respond to.
 
 use std::rc::Rc;
 
@@ -59,14 +59,15 @@ pub(crate) struct LastMove {
 }
 
 impl LastMove {
-    /// A node as the move found it. The disk of a dead one can be read only after its restart.
+    /// A node's state just before the move. A dead node's disk can be read only after its restart,
+    /// so that state is used instead.
     pub(crate) fn found(&self, id: NodeId) -> Option<View<'_>> {
         self.before.node(id).or_else(|| self.after.node(id))
     }
 }
 
 impl Model {
-    /// Finding the cluster as it was executes a part of the run again, so the result is cached.
+    /// Reconstructing the earlier cluster replays part of the run, so the result is cached.
     pub(crate) fn last_move(&self) -> Option<Rc<LastMove>> {
         if !self.is_simulated() || !self.is_touched() {
             return None;
@@ -104,8 +105,8 @@ pub(crate) fn write_of(action: &SimAction) -> Option<(ClientId, String)> {
     Some((*client, command::show(Some(value_of(request)?))))
 }
 
-/// The position of the first intervention that the last press has made, with what it has had
-/// clients do beforehand.
+/// The index of the first intervention of the last button press, including its preparatory client
+/// actions.
 pub(crate) fn press_start(done: &[TimedAction]) -> usize {
     let Some((kind, press @ [first, ..])) = last_press(done) else {
         return 0;

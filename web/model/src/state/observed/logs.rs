@@ -1,5 +1,6 @@
-//! What the logs in the nodes' memory do not tell: what a dead node has on disk, which entries were
-//! discarded, and which had no effect. It depends on the moment alone, not on the way there.
+//! Facts that the nodes' in-memory logs do not show: what a dead node has on disk, which entries
+//! were discarded, and which had no effect. They depend only on the current moment, not on how the
+//! visitor got there.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 //! The queue of events that the headline must report: each change of leader, and the end of each
-//! write. If the narration passes over one, time waits while it takes the headline.
+//! write. If the narration skips one, time pauses while the headline announces it.
 
 use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::raft::note::{Note, Role};
@@ -11,7 +11,7 @@ use crate::state::claims::narration::news::Announcement;
 use crate::state::{Model, raft_note};
 
 pub(super) struct Announcer {
-    /// The last event that it knows of, and who led then.
+    /// The last event seen so far, and the leaders at that event.
     event: u64,
     leaders: Vec<(NodeId, Term)>,
     queue: Vec<Announcement>,
@@ -49,7 +49,7 @@ impl Announcer {
         })
     }
 
-    /// The term that a node has led, if it has.
+    /// Removes a node from the known leaders, and returns the term that it led.
     fn depose(&mut self, node: NodeId) -> Option<Term> {
         let position = self.leaders.iter().position(|leader| leader.0 == node)?;
         Some(self.leaders.remove(position).1)
@@ -60,7 +60,7 @@ impl Announcer {
         (self.shown_us, self.is_narrated) = (0.0, false);
     }
 
-    /// A visitor who acts on the narration does not need to hear it again.
+    /// Skips the current announcement if the visitor has already acted on its narration.
     pub(super) fn note_move(&mut self) {
         if self.is_narrated {
             self.turn_to_next();
@@ -69,7 +69,8 @@ impl Announcer {
 }
 
 impl Model {
-    /// Queues what has happened since the last call. All panels have the story for that.
+    /// Queues the events since the last call. Not needed with all panels open, where the story
+    /// lists them.
     pub(crate) fn collect_news(&mut self) {
         let known = self.playback.announcer.take();
         if !self.is_read() || self.shows_tree() {
@@ -84,7 +85,7 @@ impl Model {
         }
         let last_move = self.run.interventions().last().map(|one| one.time);
         for write in self.run.writes().filter(|write| write.changed > since) {
-            // *Heal* has clients give up, and the end of their writes is about to follow.
+            // *Heal* makes clients give up, but the outcome of their writes is about to follow.
             let is_unanswered =
                 write.abandoned > Some(since) && last_move != Some(self.sim().now());
             if write.end.is_some() || is_unanswered {

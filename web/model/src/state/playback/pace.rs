@@ -1,5 +1,4 @@
-//! The speed that follows the events: slow while there is something to see, quick while time only
-//! has to pass.
+//! Automatic speed control: slow while there is something to see, fast while time only has to pass.
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Time;
@@ -10,7 +9,7 @@ use crate::message::shape;
 use crate::state::claims::label;
 use crate::state::{Model, is_heartbeat, new_role, together};
 
-/// Speeds as powers of two of real time: while votes are under way, while entries or calls of
+/// Speeds as powers of two of real time: while votes are in flight, while entries or calls of
 /// clients are, while election timers run out, while nothing happens, and while a session has to
 /// end.
 const VOTES: i32 = -7;
@@ -32,7 +31,7 @@ const BUSY: f64 = 6.0;
 const CALM_US: f64 = 350_000.0;
 /// Elections without a winner, after which each further one is played twice as fast.
 const ROUNDS: usize = 2;
-/// How often a leader must have been silent for its followers to count as waiting.
+/// How many heartbeats a follower must miss to count as waiting for a leader.
 const BEATS: u64 = 2;
 
 impl Model {
@@ -59,7 +58,7 @@ impl Model {
             // The ZooKeeper stage shows the session's ring running out.
             None if self.awaits_session() && self.shows_tree() => NOTHING,
             None if self.scene().is_some() => APPLICATION,
-            // Without PreVote, haste would have the colours of terms flash by.
+            // Without PreVote, a higher speed would make the terms' colours flash by.
             None if self.run.is_classic && !self.shows_tree() && self.is_torn() => TIMERS,
             None if self.awaits_session() => SESSION,
             // At this speed, a round of heartbeats refills the rings about once a second.
@@ -75,7 +74,7 @@ impl Model {
         self.follow_events(us);
     }
 
-    /// Whether some nodes campaign in vain, or soon will.
+    /// Whether some nodes keep campaigning without a chance to win, or soon will.
     fn is_torn(&self) -> bool {
         self.leader().is_none() || self.islands().len() > 1
     }
@@ -139,7 +138,7 @@ impl Model {
             // No election timers are in sight here, or they take minutes.
             return seen;
         }
-        // The rings drain at one speed from the moment that the leader is gone.
+        // The election timers' rings drain at a constant speed once the leader is gone.
         let is_leaderless = !self.course.learning && self.leader().is_none();
         let misses = |id: &NodeId| is_leaderless || self.misses_its_leader(*id);
         let waits = || can_elect && voters.iter().any(misses);
@@ -167,7 +166,7 @@ impl Model {
         candidates.saturating_sub(ROUNDS).min(5) as i32
     }
 
-    /// Whether a session lives whose client is gone, stands still or reaches no node.
+    /// Whether a session is still alive although its client is dead, frozen or disconnected.
     fn awaits_session(&self) -> bool {
         let cluster = self.cluster();
         let is_silent = |session: SessionId| {

@@ -1,4 +1,4 @@
-//! The moments at which time stops by itself: two leaders, and the point of a scene.
+//! The moments at which time stops by itself: two leaders, and a scene's key moment.
 
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::recipe::RecipeKind;
@@ -8,12 +8,13 @@ use crate::state::observed::last_move::MoveKind;
 use crate::state::observed::majority::reached_by;
 use crate::state::{Model, Outcome};
 
-/// How long a visitor waits for the point of a move until the next one is suggested anyway.
+/// How long to wait for a move's key moment before the next move is suggested anyway.
 const MAX_WAIT_US: f64 = 15_000_000.0;
 
 impl Model {
-    /// Has time stop at the point of a scene, or at two leaders if this moment is in a split with a
-    /// write on each side, as *Split network* makes it. A link, a rewind or a redo can lead there.
+    /// Makes time stop at a scene's key moment, or at two leaders if this moment is in a split with
+    /// a write on each side, as *Split network* makes it. A link, a rewind or a redo can lead
+    /// there.
     pub(crate) fn await_point(&mut self) {
         let done = self.run.interventions();
         let is_cut = |one: &&TimedAction| matches!(one.intervention, SimAction::Cut { .. });
@@ -32,8 +33,8 @@ impl Model {
         }
     }
 
-    /// Whether the next move should be suggested although the last one has not made its point. A
-    /// stop that is sure to come is worth the wait, however long it takes to tell.
+    /// Whether the next move should be suggested although the last one has not reached its key
+    /// moment. If a stop is certain to come, the page waits for it however long it takes.
     pub(crate) fn has_waited_in_vain(&self) -> bool {
         let is_sure = || self.has_stranded_leader() || self.awaits_successor();
         self.playback.waited_us >= MAX_WAIT_US && !(self.playback.stops_at_point && is_sure())

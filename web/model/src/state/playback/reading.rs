@@ -20,9 +20,9 @@ pub(super) struct Reading {
     moves: usize,
     /// The wall time that each line still needs at the normal pace, in microseconds.
     left_us: [f64; 2],
-    /// The rate at which they last exactly that long.
+    /// The playback rate at which the lines last exactly that long.
     rate: f64,
-    /// Whether they are a step towards a point, which should not take longer than that either.
+    /// Whether the lines are a step towards a key moment, and so should not last longer either.
     is_exact: bool,
 }
 
@@ -122,7 +122,8 @@ impl Model {
     }
 }
 
-/// In microseconds. One more word's time lets the eye find the new line.
+/// The time to read a line, in microseconds. It includes one extra word, for the eye to find the
+/// new line.
 pub(super) fn time_to_read(line: &str, extra: &str) -> f64 {
     let words = line.split_whitespace().chain(extra.split_whitespace());
     (words.count() + 1) as f64 * WORD_US

@@ -14,7 +14,7 @@ impl Model {
         shared
     }
 
-    /// The same without the hash, which costs a look at the cluster's whole state.
+    /// Like `shared_run`, but without the hash, which requires reading the cluster's whole state.
     pub fn shared_run_without_hash(&self) -> SharedRun {
         let run = &self.run;
         SharedRun::new(
@@ -42,7 +42,7 @@ impl Model {
         self.changed();
     }
 
-    /// Says that a link or file makes no sense.
+    /// Shows why a link or file was refused.
     pub fn refuse(&mut self, why: OpenError) {
         self.ui.notice = Some(Notice::BadLink(why));
         self.changed();

@@ -1,4 +1,4 @@
-//! Through time: playing, seeking, running until something happens, undoing.
+//! Navigation in time: playing, seeking, running until something happens, and undoing.
 
 use otterkeeper_sim::base::id::{Index, NodeId, Term};
 use otterkeeper_sim::base::time::Span;
@@ -10,7 +10,7 @@ use crate::state::observed::last_move::press_start;
 use crate::state::{Model, Notice, Run, Travel, Until, client_event, weight};
 use crate::view_state::Selection;
 
-/// The limits of one order that executes what lies ahead: events, and virtual time.
+/// How far one command may run ahead, in events and in virtual time.
 const ORDER_EVENTS: u64 = 400_000;
 const ORDER_SPAN: Span = Span::from_ms(120_000);
 /// The limit of events until the first election.
@@ -36,7 +36,7 @@ impl UndoHistory {
 
 impl Model {
     pub(crate) fn update_travel(&mut self, action: Travel) {
-        // Whoever pauses, steps or jumps to an event takes charge of time.
+        // Pausing, stepping or jumping to an event gives the visitor control of playback.
         self.playback.is_held &= matches!(
             action,
             Travel::Scrub(_)
@@ -104,7 +104,7 @@ impl Model {
         }
     }
 
-    /// Changes the moment, and forgets all that belongs to the old one.
+    /// Moves to another moment, and clears the state that belongs to the old one.
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
         self.ui.close_passing_notice();
@@ -121,8 +121,8 @@ impl Model {
         }
     }
 
-    /// Goes to a time. What lies ahead of the branch's end is executed up to a limit; false if that
-    /// came first.
+    /// Seeks to a time. Beyond the branch's end, the run is executed up to a limit; returns false
+    /// if the limit is reached first.
     pub(crate) fn go_to(&mut self, at: Span) -> bool {
         let far = self.run.current().end + ORDER_SPAN;
         let mut arrived = false;
@@ -242,7 +242,7 @@ impl Model {
             .presses
             .iter()
             .rfind(|press| done.ends_with(press));
-        // A link does not say which of its interventions one press has made.
+        // A link does not record which of its interventions belong to one button press.
         let is_of_link = Some(done.len()) <= self.origin.opened_with;
         let unrecorded = if is_of_link {
             done.len()

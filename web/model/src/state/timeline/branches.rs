@@ -19,7 +19,7 @@ const NAME: usize = 40;
 /// How many events of each branch are compared.
 const SHOWN: usize = 12;
 
-/// What stands beside the present branch.
+/// What the present branch is compared with.
 #[derive(Default)]
 pub struct Comparison {
     /// The branch that the present one is compared with.
@@ -30,7 +30,7 @@ pub struct Comparison {
 
 struct Ghost {
     branch: usize,
-    /// How many interventions were made when the ghost was.
+    /// The number of interventions at the time when the ghost was created.
     done: usize,
     sim: Sim,
 }

@@ -1,4 +1,4 @@
-//! The way of each message from its sender to where it arrived or was lost, for the space-time
+//! The route of each message from its sender to where it arrived or was lost, for the space-time
 //! diagram.
 
 use otterkeeper_sim::base::time::Time;
@@ -7,7 +7,7 @@ use otterkeeper_sim::sim::{End, EventDetail, FlightId, Packet, SimEvent};
 use crate::message::{kind, shape};
 use crate::state::is_heartbeat;
 
-/// The limit of traces in one branch.
+/// The maximum number of traces per branch.
 pub(crate) const TRACES: usize = 8_000;
 /// How many of its parent's traces a new branch has.
 pub(crate) const INHERITED: usize = 3_000;
@@ -15,20 +15,20 @@ pub(crate) const INHERITED: usize = 3_000;
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct MessageTrace {
     pub flight: FlightId,
-    /// The number of the event that ended it; 0 while the message is under way.
+    /// The number of the event that ended it; 0 while the message is in flight.
     pub event: u64,
     pub from: End,
     pub to: End,
     pub sent: Time,
-    /// When it ended. While the message is under way, when it will arrive.
+    /// When it ended. While the message is in flight, when it will arrive.
     pub ended: Time,
     pub lost: bool,
-    /// Which part of the way the message made, in thousandths.
+    /// How far the message travelled, in thousandths of its route.
     pub per_mille: u32,
     pub heartbeat: bool,
     /// The CSS classes of its shape.
     pub class: &'static str,
-    /// The key of its name.
+    /// The translation key of its name.
     pub kind: &'static str,
 }
 

@@ -100,7 +100,7 @@ mod tests {
             assert_eq!((past.sent, past.arrives), (trace.sent, trace.ended));
             assert_eq!(model.sim().digest(), now, "nothing has moved");
             lost += usize::from(trace.lost);
-            // A message that is lost at once is never under way.
+            // A message that is lost at once is never in flight.
             let middle = (trace.sent.0 + trace.ended.0) / 2 - model.sim().settings().start.0;
             model.update(Travel::ToFlight(trace.flight, Span(middle)));
             if let Some(flight) = model.message() {

@@ -1,5 +1,5 @@
-//! A recording of real servers in the place of a simulated run. It can be played forth and back,
-//! and nothing in it can be changed.
+//! A recording of real servers shown instead of a simulated run. It can be played forwards and
+//! backwards, and nothing in it can be changed.
 
 use std::rc::Rc;
 
@@ -17,9 +17,9 @@ use crate::shared_run::OpenError;
 use super::run::LOST;
 use crate::state::{Action, MessageTrace, Model, Run, Timeline, Travel, is_in_journal, new_role};
 
-/// Records of usual messages that the page takes from a file, the newest.
+/// The maximum number of common message records loaded from a file. The newest are kept.
 const MOST: usize = 400_000;
-/// The moment before the last leader was elected with which a recording opens.
+/// A recording opens this long before the last leader was elected.
 const BEFORE: Span = Span::from_ms(1_000);
 
 /// What the page says of a recording.
@@ -27,17 +27,17 @@ const BEFORE: Span = Span::from_ms(1_000);
 pub struct Recorded {
     /// When it begins.
     pub start: Time,
-    /// How many members have given theirs.
+    /// The number of members that contributed a recording.
     pub members: usize,
-    /// What applying its log again has shown, if it has the log.
+    /// The result of replaying its log, if it includes the log.
     pub replayed: Option<Result<Replayed, WireError>>,
 }
 
 impl Recorded {
-    /// The limit of bytes in a file.
+    /// The maximum file size in bytes.
     pub const FILE: usize = 512 << 20;
 
-    /// What applying the log again has shown.
+    /// Describes the result of replaying the log.
     pub fn log(&self, words: &Words) -> String {
         let Some(replayed) = &self.replayed else {
             return words.get("recorded-alone");

@@ -23,16 +23,17 @@ const GAP_EVENTS: u64 = 340;
 /// some tens of milliseconds in a browser. The factor is a power of two, so that merged gaps come
 /// to exactly this.
 const GAP_RECENT: u64 = 16 * GAP_EVENTS;
-/// The greatest gap before `RECENT`, a part of a second, until a branch has `OLD` such gaps.
+/// The greatest gap before `RECENT`, which takes a fraction of a second to replay. It applies until
+/// a branch has `OLD` such gaps.
 const GAP_OLD: u64 = 16 * GAP_RECENT;
 const OLD: u64 = 128;
 /// How far back a seek is quick.
 const RECENT: Span = Span::from_ms(600_000);
-/// The limit of events in the journal of a branch.
+/// The maximum number of events in a branch's journal.
 const JOURNAL: usize = 20_000;
-/// How many of the clients' attachments outlast that limit.
+/// How many session attachments are kept when the journal is trimmed.
 const ATTACHMENTS: usize = 64;
-/// The limit of lost messages that wait to be drawn.
+/// The maximum number of lost messages that wait to be drawn.
 pub(crate) const LOST: usize = 64;
 
 /// A clone of the cluster at a moment.
@@ -64,7 +65,7 @@ pub struct Branch {
     /// The last event that has ever been executed.
     pub end_event: u64,
     pub end: Span,
-    /// The events that the story can tell, oldest first.
+    /// The events that the story panel can show, oldest first.
     pub journal: Vec<Rc<SimEvent>>,
     /// The messages that have ended, in the order of their ends.
     pub(crate) traces: Vec<MessageTrace>,
@@ -76,7 +77,7 @@ pub struct Branch {
     pub deleted: bool,
 }
 
-/// A run with all its branches, standing at one moment.
+/// A run with all its branches, positioned at one moment.
 pub struct Run {
     pub nodes: u8,
     pub seed: u64,
@@ -89,13 +90,13 @@ pub struct Run {
     pub(crate) recording: Option<Recording>,
     pub branches: Vec<Branch>,
     pub branch: usize,
-    /// How many interventions of the branch lie before the present moment.
+    /// How many interventions of the branch precede the present moment.
     done: usize,
     /// Messages that were lost since the stage last took them.
     pub(crate) lost: Vec<SimEvent>,
 }
 
-/// What playing changes of a run.
+/// The parts of a run that playback changes.
 pub(crate) struct Saved {
     sim: Sim,
     branch: Branch,
@@ -263,7 +264,7 @@ impl Run {
         &self.current().interventions[..self.done]
     }
 
-    /// Runs on to `until`, at most `budget` events. False if the budget ended first.
+    /// Runs until `until`, for at most `budget` events. Returns false if the budget ran out first.
     pub fn advance(&mut self, until: Span, budget: u64) -> bool {
         if self.recording.is_some() {
             return self.play_recording(until, budget);
@@ -338,7 +339,7 @@ impl Run {
         }
     }
 
-    /// Lets the caller play ahead without leaving a trace, by way of `restore_saved`.
+    /// Saves the run's state, so that the caller can play ahead and then call `restore_saved`.
     pub(crate) fn save(&self) -> Saved {
         Saved {
             sim: self.sim.clone(),
@@ -462,8 +463,8 @@ impl Run {
         }
     }
 
-    /// Carries out the next intervention of this branch again, in the very state in which it was
-    /// made first.
+    /// Replays the next intervention of this branch, in exactly the state in which it was first
+    /// made.
     fn repeat(&mut self) {
         let interventions = &self.branches[self.branch].interventions;
         if let Some(next) = interventions.get(self.done) {
@@ -478,7 +479,7 @@ impl Run {
         let before = self.sim.events();
         let mut left = max;
         while left > 0 {
-            // Checkpoints lie at multiples of the gap, because gaps of one length merge best.
+            // Checkpoints are at multiples of the gap, because gaps of one length merge best.
             let mut slice = left.min(GAP_EVENTS - self.sim.events() % GAP_EVENTS);
             if self.current().writes.has_open() {
                 slice = 1;
@@ -561,7 +562,7 @@ pub(crate) fn step(sim: &mut Sim, interventions: &[TimedAction], done: &mut usiz
     }
 }
 
-/// Carries out an intervention again, in the very state in which it was made first.
+/// Replays an intervention, in exactly the state in which it was first made.
 pub(crate) fn repeat(sim: &mut Sim, intervention: &TimedAction) {
     sim.run_to(intervention.event, intervention.time);
     sim.intervene(&intervention.intervention);

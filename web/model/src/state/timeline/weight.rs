@@ -25,7 +25,7 @@ pub(crate) fn is_in_journal(what: &EventDetail) -> bool {
     detail || weight(what) > 0
 }
 
-/// How important an event is: 2 for a turn, 1 for a step towards it, 0 for a detail.
+/// How important an event is: 2 for a turning point, 1 for a step towards it, 0 for a detail.
 pub fn weight(what: &EventDetail) -> u8 {
     match what {
         EventDetail::Note { note, .. } => match note {

@@ -189,7 +189,7 @@ impl Write {
         }
     }
 
-    /// Whether the write can still reach a log before this message has arrived.
+    /// Whether this packet may still bring the write into a log.
     fn is_in(&self, packet: &Packet) -> bool {
         let is_own = packet.from == End::Client(self.client);
         match &packet.body {

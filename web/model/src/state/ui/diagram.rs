@@ -4,17 +4,17 @@ use otterkeeper_sim::base::time::Span;
 
 use crate::state::{Lanes, Model};
 
-/// How much of the width lies before the present moment. Messages under way arrive in the rest.
+/// The fraction of the width to the left of the present moment. In-flight messages end in the rest.
 const PAST: f64 = 0.86;
-/// Heights in pixels: below the first the diagram closes, the others are the least and the
-/// greatest.
+/// Heights in pixels: the threshold below which the diagram closes, then the minimum and the
+/// maximum.
 const CLOSES: u32 = 90;
 const LEAST: u32 = 120;
 const GREATEST: u32 = 640;
 
 pub struct DiagramState {
     pub open: bool,
-    /// In pixels.
+    /// The diagram's height in pixels.
     pub height: u32,
     /// The time over the whole width, as a power of two of a quarter second.
     pub zoom: i32,
@@ -22,9 +22,9 @@ pub struct DiagramState {
     pub left_edge: Option<Span>,
     /// Whether only causes and effects of the selection are shown.
     pub lens: bool,
-    /// The words that highlighted messages fit.
+    /// The search words that highlighted messages match.
     pub search: String,
-    /// Nodes without a lane, by the bits of their numbers. Bit 0 stands for all clients.
+    /// Bit mask of the nodes whose lanes are hidden. Bit 0 is for all clients.
     pub hidden_lanes: u16,
 }
 

@@ -26,9 +26,9 @@ pub struct Panels {
     /// How many seconds of the call history are shown; 0 for all.
     pub window: u32,
     pub callers_hidden: Vec<ClientId>,
-    /// Kinds of calls that are hidden, by their bits.
+    /// Bit mask of the hidden kinds of calls.
     pub kinds_hidden: u8,
-    /// Values of the table of all nodes that differ from the usual choice, by their bits.
+    /// Bit mask of the values in the node table whose visibility differs from the default.
     pub values_turned: u32,
     /// The value below each node on the stage, counted from 1; 0 for none.
     pub value_on_stage: usize,

@@ -83,7 +83,7 @@ impl Model {
         }
     }
 
-    /// The selected message, while it is under way.
+    /// The selected message, while it is in flight.
     pub fn message(&self) -> Option<&Packet> {
         match self.focus.selection {
             Some(Selection::Message(id)) => self.cluster().packet(id),
@@ -91,7 +91,7 @@ impl Model {
         }
     }
 
-    /// The message that arrives after the selected one, or before it. The first follows the last.
+    /// The message that arrives after the selected one, or before it. Wraps around.
     pub(crate) fn next_message(&self, forward: bool) -> Option<FlightId> {
         let shown = |flight: &&Packet| !self.ui.heartbeats_hidden || !is_heartbeat(&flight.body);
         let flights = self.cluster().packets().filter(shown);

@@ -14,7 +14,7 @@ const MOST_GROWTH: f64 = 2.0;
 /// The size of the smallest text in the units of the stage.
 pub const SMALL_TEXT: f64 = 13.0;
 
-/// What the window leaves for the picture, in pixels.
+/// The space available for the picture, in pixels.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Room {
     pub size: Point,
@@ -36,7 +36,7 @@ pub struct StageState {
     pub is_tree: bool,
     pub aspect: Aspect,
     pub room: Option<Room>,
-    /// How far nodes were moved from their places, as parts of the stage.
+    /// How far nodes were moved from their default positions, as fractions of the stage's size.
     pub moved: Moved,
     /// Whether a stroke on the stage cuts links.
     pub scissors: bool,
@@ -61,7 +61,8 @@ impl StageState {
         self.text_growth(layout.size) > layout.aspect.pick([1.2, 1.2, 1.12, 1.12])
     }
 
-    /// By what factor small text would be too small once a picture of this size fits its room.
+    /// The factor by which small text falls below the minimum size once a picture of this size is
+    /// scaled to fit.
     fn shrinkage(&self, size: Point) -> f64 {
         let factor = |room: Room| {
             (size.x / room.size.x).max(size.y / room.size.y) * room.least_text / SMALL_TEXT
@@ -76,8 +77,8 @@ impl StageState {
 }
 
 impl Model {
-    /// Whether the stage draws a node's disk while that is busy: among all panels, where a lesson
-    /// speaks of it, and once it has been stalled or slowed.
+    /// Whether the stage draws a node's disk while that is busy: with all panels open, when a
+    /// lesson mentions it, and once it has been stalled or slowed.
     pub fn shows_disk(&self, id: NodeId) -> bool {
         let usual = self.sim().settings().disk;
         let (disk, lesson) = (self.cluster().disk(id), self.course.lesson.as_ref());

@@ -1,5 +1,5 @@
-//! What a link says of the page: taken from the model, and shown again when the link is opened. A
-//! link can say anything, so what does not exist in its run is left out.
+//! Captures the view state for a link, and restores it when the link is opened. Links are
+//! untrusted, so anything that does not exist in the run is ignored.
 
 use otterkeeper_sim::base::id::NodeId;
 
@@ -21,7 +21,7 @@ impl Model {
         }
     }
 
-    /// Shows what a link says, as far as it exists.
+    /// Restores a link's view state, as far as it exists in the run.
     pub(crate) fn show_as(&mut self, state: &ViewState) {
         let nodes = 1..=u64::from(self.run.nodes);
         let node = |id: &NodeId| nodes.contains(&id.0);

@@ -1,5 +1,6 @@
-//! Patient random visitors on the first screen. The headline must report every change of leader and
-//! the end of every write, soon, and for long enough to be read. The facts come from the simulator.
+//! Random visitors who wait between moves on the first screen. The headline must report every
+//! change of leader and the end of every write, soon, and for long enough to be read. The facts
+//! come from the simulator.
 
 use std::collections::BTreeSet;
 

@@ -73,7 +73,7 @@ impl Student<'_> {
         self.press(action);
     }
 
-    /// Checks the text, unless it has given way to the task or to the way back.
+    /// Checks the screen's text, unless a task is running or the student has left the path.
     fn read(&mut self) {
         if matches!(self.phase(), Phase::Running | Phase::Left) {
             return;
@@ -130,7 +130,7 @@ impl Student<'_> {
         self.press(Learn::Again);
     }
 
-    /// What hands can do of the task of this screen, or of the next one that has a task.
+    /// The gestures that perform the task of this screen, or of the next screen that has a task.
     fn gestures(&self, is_early: bool) -> Vec<Gesture> {
         let here = progress(&self.model);
         let screens = screens_of(&here.lesson).into_iter().enumerate();

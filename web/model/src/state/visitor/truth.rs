@@ -70,7 +70,7 @@ impl<'a> Truth<'a> {
         }
     }
 
-    /// Asks the core's own language of conditions.
+    /// Evaluates a condition in the core's script language.
     pub(super) fn holds(&self, condition: &str) -> bool {
         holds(self.sim, &Vec::from_iter(condition.split(' '))).unwrap_or(false)
     }

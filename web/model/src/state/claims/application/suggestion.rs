@@ -1,4 +1,4 @@
-//! Which of a scene's buttons to fill, and when.
+//! Which of a scene's buttons to highlight, and when.
 
 use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind};
 use otterkeeper_sim::sim::{ClientId, ClientView, SimAction};
@@ -8,12 +8,12 @@ use crate::state::{Model, together};
 
 /// The znode that the servers of the configuration scene follow.
 const SETTING: &str = "/config/rules";
-/// The recipes whose handover to another client is a scene's point.
+/// The recipes whose handover to another client is a scene's key moment.
 const INHERITED: [RecipeKind; 2] = [RecipeKind::Consumer, RecipeKind::Election];
 
 impl Model {
-    /// The button to fill: one of the scene's own, or `heal`. There is none while the last move is
-    /// still taking effect.
+    /// The button to highlight: one of the scene's own, or `heal`. There is none while the last
+    /// move is still taking effect.
     pub fn suggestion(&self) -> Option<&'static str> {
         let next = self.next_in_scene()?;
         (self.has_waited_in_vain() || !self.is_taking_effect()).then_some(next)
@@ -34,7 +34,7 @@ impl Model {
             && sim.clients().any(is_heir)
     }
 
-    /// The button that leads on to the scene's point.
+    /// The button that leads towards the scene's key moment.
     pub(super) fn next_in_scene(&self) -> Option<&'static str> {
         let scene = self.scene().filter(|_| self.shows_tree())?;
         let last = &self.run.interventions().last()?.intervention;

@@ -13,7 +13,7 @@ use crate::state::observed::majority::{passes, reached_by};
 use crate::state::{Model, new_role, votes};
 
 impl Model {
-    /// The story of the nodes that are out of touch with the leader, after the event `since`.
+    /// Narrates the nodes that cannot reach the leader, after the event `since`.
     pub(super) fn cut_off_from(&self, leader: NodeId, since: u64) -> Option<Narration> {
         let sim = self.sim();
         let reached = reached_by(sim, leader);
@@ -28,7 +28,7 @@ impl Model {
             return (!unheard.is_empty()).then(|| Narration::new(text, self.reach_of(leader)));
         }
         let text = self.line_of_nodes("news-deaf", &deaf);
-        // The first to campaign stands for all, so that the sentence stays the same.
+        // The first node to campaign represents all of them, so that the sentence stays the same.
         let events = self.run.journal_after(since).iter();
         let mut roles = events.filter_map(|event| new_role(&event.what));
         let first = roles.find(|(id, role, _)| {

@@ -11,7 +11,7 @@ use crate::state::observed::last_move::{LastMove, MoveKind};
 use crate::state::observed::majority::working_leader;
 use crate::state::{Model, ObservedAction, new_role, together, votes};
 
-/// For how long a move that is beside the point takes the headline. Time slows down to match.
+/// How long the headline shows a move that does not affect the outage. Time slows down to match.
 const ASIDE: Span = Span::from_ms(2);
 
 impl Model {
@@ -80,7 +80,7 @@ impl Model {
 
     /// Why there is an election, and how far it has come.
     fn election(&self) -> Narration {
-        // The tree has no rings for these sentences to point at.
+        // These sentences refer to the election timers' rings, which the ZooKeeper stage lacks.
         let ballot = self.ballot().filter(|_| !self.shows_tree());
         let (cluster, words) = (self.cluster(), &self.words);
         let killed = match self.chronicle().cause {
@@ -129,7 +129,7 @@ impl Model {
         Some(self.words.with("news-term-started", &args![node, term]))
     }
 
-    /// Tells a move for a moment, and then returns to the cluster's state.
+    /// Reports a move briefly, and then returns to the cluster's state.
     fn aside(&self, last: &LastMove, state: Narration) -> Narration {
         let until = last.time + ASIDE;
         if self.sim().now() >= until {

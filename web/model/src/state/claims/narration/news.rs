@@ -18,7 +18,7 @@ pub(crate) enum Announcement {
 }
 
 impl Model {
-    /// Lines of its own for an event. They are in the past tense, because they may have to wait.
+    /// Dedicated lines for an event. They are in the past tense, because they may be shown late.
     pub(crate) fn announce(&self, news: &Announcement) -> Narration {
         let loss = |text, term: Term| {
             Narration::new(text, self.words.with("news-crown-lost", &args![term]))

@@ -7,7 +7,7 @@ use crate::state::{Action, Client, Intervene, Model, NODES, SEED, Ui};
 
 const FRAME_MS: u64 = 50;
 
-/// The headlines from a move to its point. Each must stay long enough to be read.
+/// The headlines from a move to its key moment. Each must stay long enough to be read.
 fn read(model: &mut Model, action: impl Into<Action>) -> Vec<String> {
     model.update(action);
     let (mut all, mut ms) = (Vec::new(), 0);
@@ -67,7 +67,7 @@ fn script(lines: &str) -> Intervene {
     Intervene::Script(lines.into())
 }
 
-/// Node 3 leads it.
+/// The cluster of the first screen, led by node 3.
 fn first_screen() -> Model {
     Model::first_screen(NODES, SEED)
 }

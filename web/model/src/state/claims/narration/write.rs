@@ -1,4 +1,4 @@
-//! A write on its way into the logs, and its end.
+//! Narrates a write's replication and its outcome.
 
 use otterkeeper_sim::base::id::{LogId, NodeId};
 
@@ -49,7 +49,7 @@ impl Model {
         Some(self.write_report(write))
     }
 
-    /// The same after a repair, once no log has a write left that nobody waits for.
+    /// Like `outcome_of_writes` after a repair, but only once all abandoned writes have ended.
     pub(super) fn outcome_of_repair(&self, last: &LastMove) -> Option<Narration> {
         let is_doomed = |write: &Write| write.end.is_none() && write.abandoned.is_some();
         let is_settled = !self.run.writes().any(is_doomed);
@@ -89,7 +89,7 @@ impl Model {
         }
     }
 
-    /// Names the writes that wait out of the leader's reach, if there are any.
+    /// Names the pending writes that cannot reach the leader, if there are any.
     pub(super) fn stuck_writes(&self, leader: NodeId) -> Option<String> {
         let stuck = self
             .run
