@@ -40,13 +40,13 @@ use crate::view::widgets::tabs::{TabName, tabs};
 
 /// The time between two sentences of the live region, in ms.
 const SPEECH_MS: u32 = 2_000;
-/// The greatest width of the narrow layout, as in the style sheet.
+/// The maximum width of the narrow layout, as in the style sheet.
 const NARROW: usize = 860;
 
 pub(crate) enum Msg {
-    /// The run went on, and one part is drawn.
+    /// The run has advanced, and one part is redrawn.
     Turn(Part),
-    /// An action was carried out, and all parts are drawn.
+    /// An action was carried out, and all parts are redrawn.
     Acted,
     Speech,
     Resized,
@@ -178,7 +178,7 @@ impl Component for App {
                 </div>
             };
         }
-        // A link or a message has no menu: what is known of it stands in a corner of the stage.
+        // A link or a message has no menu: its details are shown in a corner of the stage.
         let is_covered = !model.ui.more || narrow && tab != Tab::Inspect;
         let has_card = matches!(
             model.focus.selection,

@@ -1,4 +1,4 @@
-//! Talks to the server that gives this page: follows its cluster, and carries out what the visitor
+//! Talks to the server that serves this page: follows its cluster, and carries out what the visitor
 //! asks of it. The page of a static site has none.
 
 mod clients;
@@ -27,9 +27,9 @@ use self::session::ask;
 use crate::browser::{dom, js};
 use crate::model_handle::ModelHandle;
 
-/// How often the members add a value to their figures, in ms.
+/// How often the members sample their metrics, in ms.
 const SAMPLE_MS: u64 = 10_000;
-/// Reports between two requests for the findings.
+/// The number of cluster reports between two requests for the findings.
 const FINDINGS_PAUSE: u32 = 5;
 
 thread_local! {
@@ -37,7 +37,7 @@ thread_local! {
     static FOLLOW_AGAIN: OnceCell<Function> = const { OnceCell::new() };
 }
 
-/// The kind of server that gives this page, if one does. `www/start.js` has found out.
+/// The kind of server that serves this page, if any, as detected by `www/start.js`.
 pub(crate) fn server() -> Option<String> {
     dom::document()?
         .document_element()?
@@ -99,7 +99,7 @@ fn hear(handle: &ModelHandle, state: JsValue) {
             has_sample = cluster.at_ms / SAMPLE_MS != live.cluster.at_ms / SAMPLE_MS;
             live.cluster = cluster;
         } else {
-            // They would look current when the reports return.
+            // Old findings would look current when the reports resume.
             live.findings = None;
         }
         let znodes = &mut live.znodes;
@@ -182,13 +182,13 @@ pub(crate) fn sort(handle: &ModelHandle, order: Option<Order>) {
     look(handle);
 }
 
-/// Has the server tell what the present side shows, from the beginning.
+/// Requests the first page of what the current side panel shows.
 pub(crate) fn look(handle: &ModelHandle) {
     metrics(handle);
     look_after(handle, "");
 }
 
-/// Requests the last hour of every member, if the charts are in sight.
+/// Requests the last hour of every member, if the charts are visible.
 fn metrics(handle: &ModelHandle) {
     let members = match &mut handle.write().live {
         Some(live) if live.shown && live.side == Side::Metrics && live.znodes.address.is_none() => {
@@ -208,7 +208,7 @@ fn metrics(handle: &ModelHandle) {
     }
 }
 
-/// Has the server tell what comes after the end of a page.
+/// Requests the page of the list that follows `end`.
 pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
     let (side, filter, order) = {
         let model = handle.read();
@@ -228,7 +228,7 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
     let end = end.to_owned();
     fetch(handle, ("GET", &path, ""), move |handle, answer| {
         change(handle, |live| {
-            // The visitor may have gone on meanwhile.
+            // The visitor may have navigated elsewhere meanwhile.
             if (live.side, &live.filter, live.order) != (side, &filter, order) {
                 return;
             }
@@ -236,7 +236,7 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
                 live.pages.clear();
                 live.listed_ms = now_ms();
             }
-            // A second click on the same page brings nothing new.
+            // Ignore a second click for the same page.
             let last = live
                 .pages
                 .last()

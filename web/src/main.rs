@@ -1,5 +1,5 @@
 //! The page: the playground, which runs a whole cluster of the core, and the real cluster if a
-//! server gives the page.
+//! server serves the page.
 
 #[macro_use]
 extern crate otterkeeper_web_model;

@@ -12,9 +12,9 @@ use yew::{Callback, Properties};
 pub(crate) struct ModelHandle {
     model: Rc<RefCell<Model>>,
     redraw: Callback<()>,
-    /// Has the browser save a file.
+    /// Makes the browser save a file.
     save: Callback<Download>,
-    /// The version of the model that every part of the page shows at least.
+    /// The oldest version of the model that any part of the page shows.
     shown: Rc<Cell<u64>>,
 }
 
@@ -60,8 +60,8 @@ impl ModelHandle {
         }
     }
 
-    /// Carries out an action, and has the page drawn. The answers of clients are judged before, so
-    /// that one drawing shows all that has changed.
+    /// Carries out an action, and redraws the page. The clients' replies are checked first, so that
+    /// one redraw shows all changes.
     pub(crate) fn act(&self, action: impl Into<Action>) {
         self.write().update(action);
         self.write().judge_when_due(0.0);
@@ -119,7 +119,7 @@ impl Part {
         Self::Frame,
     ];
 
-    /// The least time between two drawings, in ms.
+    /// The minimum time between two redraws, in ms.
     const fn pause(self, rare: bool) -> f64 {
         match self {
             _ if rare => 700.0,

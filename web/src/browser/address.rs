@@ -4,7 +4,7 @@ use js_sys::{decode_uri_component, encode_uri_component};
 use otterkeeper_web_model::boards;
 use otterkeeper_web_model::state::{Model, SOLUTION};
 
-/// The limit of characters in a link that is handed out. Many places cut longer links off.
+/// The maximum length of a shared link, in characters. Many apps truncate longer links.
 pub(crate) const LINK: usize = 6_000;
 /// Asks for the text of an embedded lesson.
 pub(crate) const TEXT: &str = "/text";
@@ -82,7 +82,7 @@ pub(crate) fn place(model: &Model) -> String {
     }
 }
 
-/// What distinguishes the address of one run or step from those of others.
+/// The part of an address that identifies its run or step.
 pub(crate) fn head(place: &str) -> String {
     // The challenges with a planted bug were released under the addresses of lessons.
     if let ["#", "rule" | "learn", name, ..] = Vec::from_iter(place.split(['/', '?']))[..]

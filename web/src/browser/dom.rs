@@ -9,7 +9,7 @@ use web_sys::{
 /// How long the page takes to draw what an action has opened, in ms.
 const DRAWN_MS: u32 = 30;
 
-/// Reads a number as the browser does. Rust's own reading brings tables of 10 kB along.
+/// Parses a number with the browser's parser. Rust's own would add 10 kB of tables.
 pub(crate) fn number(text: &str) -> Option<f64> {
     #[cfg(target_family = "wasm")]
     let number = Some(js_sys::parse_float(text)).filter(|number| number.is_finite());
@@ -52,7 +52,8 @@ pub(crate) fn closest_number(event: &Event, attribute: &str) -> Option<u64> {
     element.get_attribute(attribute)?.parse().ok()
 }
 
-/// Keeps a key from the page's shortcuts and from the browser, which give it another meaning.
+/// Stops a key event from reaching the page's shortcuts and the browser, which would give it
+/// another meaning.
 pub(crate) fn consume(event: &Event) {
     event.stop_propagation();
     event.prevent_default();
@@ -80,7 +81,7 @@ pub(crate) fn is_checked(id: &str) -> bool {
     field.is_some_and(|field| field.checked())
 }
 
-/// The text of the input field that an event comes from, which is empty afterwards.
+/// Returns the text of the input field that an event comes from, and clears the field.
 pub(crate) fn take_input(event: &Event) -> Option<String> {
     let input = target::<HtmlInputElement>(event)?;
     let text = input.value();
@@ -88,7 +89,7 @@ pub(crate) fn take_input(event: &Event) -> Option<String> {
     Some(text)
 }
 
-/// The text of the input field with an id, which is empty afterwards.
+/// Returns the text of the input field with this ID, and clears the field.
 pub(crate) fn take_value(id: &str) -> String {
     let text = value(id);
     if let Some(input) = element(id).and_then(|element| element.dyn_into::<HtmlInputElement>().ok())
@@ -98,7 +99,7 @@ pub(crate) fn take_value(id: &str) -> String {
     text
 }
 
-/// The choice of the list that an event comes from: its place, and its value.
+/// The index and the value of the selected option in the list that an event comes from.
 pub(crate) fn choice(event: &Event) -> Option<(usize, String)> {
     let select = target::<HtmlSelectElement>(event)?;
     Some((
@@ -118,7 +119,7 @@ pub(crate) fn call(object: &JsValue, method: &str, argument: &JsValue) {
 
 pub(crate) fn focus(id: &str) {
     if let Some(element) = element(id) {
-        // Elements of an SVG can have the focus, but are no `HtmlElement`.
+        // Elements of an SVG can have the focus, but are not an `HtmlElement`.
         call(&element, "focus", &JsValue::UNDEFINED);
     }
 }

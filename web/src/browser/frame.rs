@@ -1,5 +1,5 @@
 //! The frame loop. It lets time pass and moves what changes in each frame, outside of the virtual
-//! DOM: messages, timers and the clock. Elements of messages are used again.
+//! DOM: messages, timers and the clock. The messages' elements are reused.
 
 use core::cell::RefCell;
 use std::rc::Rc;
@@ -57,8 +57,8 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
     request(&next);
 }
 
-/// The parts that are drawn rarely. In a fast run their values change with each drawing, and they
-/// cost most.
+/// The parts that are redrawn less often. In a fast run they change on every redraw, and are the
+/// most expensive.
 fn rare(model: &Model) -> &'static [Part] {
     if model.is_fast() {
         &[Part::Logs, Part::Right]

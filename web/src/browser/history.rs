@@ -8,12 +8,12 @@ use wasm_bindgen::JsValue;
 
 use crate::browser::address::fragment;
 
-/// So many changes may come at once, and one more after each pause.
+/// A token bucket: this many changes may come at once, and one more after each pause.
 const BURST: f64 = 25.0;
 const PAUSE_MS: u32 = 500;
 
 thread_local! {
-    /// When all changes so far would be done if each took a pause, in ms.
+    /// The time in ms at which the bucket is full again.
     static PAID_UNTIL: Cell<f64> = const { Cell::new(0.0) };
     static RETRY: RefCell<Option<Timeout>> = const { RefCell::new(None) };
     /// The fragment that the page last opened or wrote.

@@ -35,7 +35,7 @@ fn pressed(handle: &ModelHandle, event: &KeyboardEvent, clicked: Option<Element>
     let name = target.as_ref().map(Element::tag_name);
     let name = name.unwrap_or_default().to_ascii_lowercase();
     let key = event.key();
-    // A click leaves the focus on the button, and the next space is not meant for it.
+    // A click leaves the focus on the button, and the next press of Space is not meant for it.
     let is_left_over = clicked.is_some() && clicked == target;
     if let Some(button) = target.as_ref().filter(|_| is_left_over && key == " ") {
         blur(button);
@@ -124,7 +124,7 @@ fn meant(handle: &ModelHandle, event: &KeyboardEvent) -> Option<Action> {
             Ui::Select(Some(Selection::Node(NodeId(u64::from(id)))))
         }
         _ => {
-            // While Hangul is being typed, the place of a letter on the keyboard decides.
+            // While Hangul is being typed, the physical key decides.
             let letter = match key.len() {
                 1 => key,
                 _ => event.code().trim_start_matches("Key").to_owned(),

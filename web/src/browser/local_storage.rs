@@ -24,7 +24,7 @@ thread_local! {
     static LISTED: RefCell<Vec<(u64, String)>> = const { RefCell::new(Vec::new()) };
 }
 
-/// A run that was left.
+/// A run that the visitor has left.
 pub(crate) struct Earlier {
     pub(crate) nodes: String,
     pub(crate) seed: String,
@@ -34,7 +34,7 @@ pub(crate) struct Earlier {
 }
 
 fn storage() -> Option<Storage> {
-    // A browser can refuse this, and then the page forgets.
+    // A browser can deny access, and then the page remembers nothing.
     web_sys::window()?.local_storage().ok()?
 }
 
@@ -50,7 +50,7 @@ fn write(name: &str, text: &str) {
     }
 }
 
-/// Takes over what an earlier visit has kept.
+/// Restores what an earlier visit has stored.
 pub(crate) fn restore(model: &mut Model) {
     if let Some(lang) = [Lang::En, Lang::Ko]
         .into_iter()
@@ -113,7 +113,7 @@ pub(crate) fn keep(handle: &ModelHandle) {
     }
     let note = model.origin.note.as_deref().unwrap_or_default();
     let place = with_note(&place(&model), note);
-    // A link that was opened stays in sight until the visitor does something to its run.
+    // A link that was opened stays in the address bar until the visitor does something to its run.
     let is_run = now.starts_with("#/run?");
     if is_run && model.origin.opened_with == Some(model.run.interventions().len()) {
         return;

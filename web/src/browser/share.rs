@@ -1,4 +1,4 @@
-//! The link to the present moment, and opening what the address of the page says.
+//! Creates the link to the present moment, and opens what the page's address refers to.
 
 mod pack;
 #[cfg(test)]
@@ -23,7 +23,7 @@ pub(crate) fn share(handle: &ModelHandle) {
     copy_moment(handle, false);
 }
 
-/// The same with the HTML of a frame that shows this moment.
+/// Like `share`, but copies the HTML of an iframe that shows this moment.
 pub(crate) fn share_embedded(handle: &ModelHandle) {
     copy_moment(handle, true);
 }
@@ -38,7 +38,7 @@ fn copy_moment(handle: &ModelHandle, is_embedded: bool) {
     };
     let fragment = address::with_note(&fragment, model.origin.note.as_deref().unwrap_or_default());
     drop(model);
-    // Safari allows writing to the clipboard only during the click, and packing takes longer.
+    // Safari allows writing to the clipboard only during the click, and compressing takes longer.
     let (handle, copy) = (handle.clone(), js::reserve_clipboard());
     pack(fragment, move |fragment| {
         hand_out(&handle, &fragment, is_embedded, &copy)
@@ -58,7 +58,7 @@ fn hand_out(handle: &ModelHandle, fragment: &str, is_embedded: bool, copy: &js_s
         export::save(handle, Format::Trace);
         return show(handle, Notice::Filed);
     }
-    // Replacing the address does not fire `hashchange`, so the run goes on.
+    // Replacing the address does not fire `hashchange`, so the run continues.
     let _ = history::write_now(fragment, false);
     let (text, copied) = if is_embedded {
         (
@@ -79,7 +79,7 @@ fn show(handle: &ModelHandle, notice: Notice) {
     handle.act(Ui::Refresh);
 }
 
-/// Opens what the address says, now or as soon as the browser has unpacked it.
+/// Opens what the address refers to, now or as soon as the browser has decompressed it.
 pub(crate) fn open_address(handle: &ModelHandle) {
     let asked = fragment();
     handle.write().ui.embedded = address::is_embedded();
@@ -89,7 +89,7 @@ pub(crate) fn open_address(handle: &ModelHandle) {
     handle.write().origin.has_returned = false;
     let (held, place) = (handle.clone(), asked.clone());
     let unpacked = move |plain: Result<String, _>| {
-        // The address can change while the browser unpacks it.
+        // The address can change while the browser decompresses it.
         if fragment() == place {
             history::mark_opened();
             match plain {

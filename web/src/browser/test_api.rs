@@ -17,7 +17,7 @@ type Read<T> = dyn Fn() -> T;
 pub(crate) fn expose(handle: &ModelHandle) {
     let page = Object::new();
     let set = |name: &str, function: JsValue| {
-        // A new object takes every property.
+        // Setting a property of a new object cannot fail.
         let _ = Reflect::set(&page, &name.into(), &function);
     };
     let number = |read: fn(&Model) -> f64| {
@@ -53,7 +53,7 @@ fn shown(handle: &ModelHandle) -> JsValue {
     Closure::<Read<bool>>::new(move || handle.is_shown()).into_js_value()
 }
 
-/// Stops the run at a time, and gives the time that was reached. Both are in microseconds.
+/// Stops the run at a time, and returns the time that was reached. Both are in microseconds.
 fn seek(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let seek = move |us: f64| {
@@ -63,7 +63,7 @@ fn seek(handle: &ModelHandle) -> JsValue {
     Closure::<dyn Fn(f64) -> f64>::new(seek).into_js_value()
 }
 
-/// Gives the speed as a power of two of real time. An argument fixes it first.
+/// Returns the speed as a power of two of real time. With an argument, sets it first.
 fn speed(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let speed = move |fixed: Option<i32>| {
@@ -75,7 +75,7 @@ fn speed(handle: &ModelHandle) -> JsValue {
     Closure::<dyn Fn(Option<i32>) -> i32>::new(speed).into_js_value()
 }
 
-/// Runs until something happens, and gives whether it did.
+/// Runs until something happens, and returns whether it did.
 fn run_until(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let run_until = move |condition: String| {
@@ -87,14 +87,14 @@ fn run_until(handle: &ModelHandle) -> JsValue {
     Closure::<dyn Fn(String) -> bool>::new(run_until).into_js_value()
 }
 
-/// Opens a file, and gives whether that was possible.
+/// Opens a file, and returns whether that was possible.
 fn load(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let load = move |bytes: Uint8Array| export::load(&handle, &bytes).is_none();
     Closure::<dyn Fn(Uint8Array) -> bool>::new(load).into_js_value()
 }
 
-/// Opens a file from another window, and gives the reason if it is refused.
+/// Opens a file from another window, and returns the reason if it is refused.
 fn loader(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let load = move |bytes: Uint8Array| {
@@ -104,7 +104,7 @@ fn loader(handle: &ModelHandle) -> JsValue {
     Closure::<dyn Fn(Uint8Array) -> Option<String>>::new(load).into_js_value()
 }
 
-/// Gives the run in a format: the page's own as bytes, all others as text.
+/// Returns the run in a format: the page's own as bytes, all others as text.
 fn exporter(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let export = move |format: Option<String>| -> JsValue {

@@ -1,5 +1,5 @@
-//! Signs the visitor in and out. Each time starts a new session, because a session would keep every
-//! user that it has ever been given.
+//! Signs the visitor in and out. Both start a new session, because a session would keep every user
+//! that it has ever been given.
 
 use otterkeeper_api::login::Login as Rights;
 use otterkeeper_web_model::live::{Credentials, Login, SignIn};

@@ -23,9 +23,9 @@ const CHANGE_MS: u32 = 10_000;
 
 /// A session, which begins when it is first needed.
 struct Session {
-    /// Tells its connections from those of an earlier session.
+    /// Distinguishes its connections from those of an earlier session.
     seed: u64,
-    /// The proof of its user, until that is sent.
+    /// Its user's login request, until that is sent.
     login: Option<Request>,
     client: Client,
     /// Sends bytes on the current connection, or closes it if given none.
@@ -58,8 +58,8 @@ fn new_session() -> Session {
     }
 }
 
-/// The time since the page was opened. It starts at one second, because time 0 stands for the
-/// beginning.
+/// The time since the page was opened. It starts at one second, because time 0 is reserved for the
+/// start.
 fn now() -> Time {
     let performance = web_sys::window().and_then(|window| window.performance());
     let ms = performance.map_or(0.0, |performance| performance.now());
@@ -68,7 +68,7 @@ fn now() -> Time {
 
 /// Closes the session. The next one has only this user.
 pub(super) fn restart(handle: &ModelHandle, Credentials { user, password, .. }: &Credentials) {
-    // The reply does not matter: a session that misses this expires.
+    // The reply does not matter: if the request is lost, the session expires.
     let (id, request) = (with(|session| session.last_tag + 1), Request::Close);
     send(&Uint8Array::from(&*encode_client(&ClientFrame {
         id,
@@ -168,7 +168,7 @@ fn open(handle: &ModelHandle, link: u64) {
         if !message.is_string() {
             receive(&held, link, &message);
         }
-        // A cause belongs to the very next message.
+        // A cause applies only to the next message.
         if let Some(live) = &mut held.write().live {
             live.znodes.cause = message.as_string();
         }

@@ -1,4 +1,4 @@
-//! The bar of the lesson or the challenge under way.
+//! The bar of the lesson or the challenge in progress.
 
 mod bar;
 pub(crate) mod catalogue;

@@ -81,7 +81,7 @@ fn waiting(words: &Words, node: u64, waits: &Waits) -> Html {
     html! { <><b>{ state }</b>{ " " }{ with_commands(&waits.advice) }</> }
 }
 
-/// A server's English, with the commands set as code.
+/// Renders a server's English message, with its commands formatted as code.
 fn with_commands(text: &str) -> Html {
     let parts = text.split('`').enumerate().map(|(at, part)| {
         if at % 2 == 1 {

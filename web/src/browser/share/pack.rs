@@ -1,5 +1,5 @@
-//! Short links for long runs: their interventions are deflated, and stand in `z=` instead of `i=`.
-//! The browser deflates asynchronously, so short links do without.
+//! Short links for long runs: their interventions are deflated, and stored in `z=` instead of `i=`.
+//! The browser deflates asynchronously, so short links skip it.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -10,7 +10,7 @@ use crate::browser::js;
 
 /// Interventions of fewer characters are not deflated.
 const WORTH: usize = 200;
-/// The limit of inflated bytes. Encoded, they are as long as the longest link.
+/// The maximum number of inflated bytes. Encoded, they are as long as the longest link.
 const MOST: u32 = (LINK / 2) as u32;
 
 /// Calls back with a shorter fragment if there is one, or else with this one.

@@ -77,8 +77,8 @@ fn unpacked(link: &str) -> String {
     swapped(link, "z", "i", &plain)
 }
 
-/// Holds the run of a page against a script. Digests and times depend on the core, so they agree
-/// under that of the links only.
+/// Compares the page's run with a script. Digests and times depend on the core, so they are
+/// compared only if it is the core that made the link.
 fn assert_run(model: &Model, script: &str, same_core: bool, link: &str) {
     let expected = RunRecord::parse(script).expect("a script that names each event");
     // As a script too, because scripts leave out settings that do not change a run.

@@ -1,4 +1,4 @@
-//! The four actions, which are always in sight. The filled one is the best next move, and a
+//! The four actions, which are always visible. The highlighted one is the best next move, and a
 //! disabled one says why.
 
 use otterkeeper_sim::sim::SimAction;

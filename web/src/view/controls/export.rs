@@ -48,7 +48,7 @@ fn items(props: &PanelProps) -> Html {
             <button key={form.name()} {id} role="menuitem" data-testid={format!("export-{}", form.name())} onclick={save}><b>{ words.get(name) }</b><small>{ words.get(hint) }</small></button>
         }
     };
-    // Of a recording, there is only the picture.
+    // A recording can only be exported as a picture.
     let fits = |form: &Format| model.recorded.is_none() || *form == Format::Svg;
     let all: Vec<Html> = Format::ALL.into_iter().filter(fits).map(item).collect();
     let picked = props

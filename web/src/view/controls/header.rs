@@ -1,5 +1,5 @@
-//! The header of the page: its places, the switch between real and simulated nodes, export, link
-//! and language.
+//! The header of the page: its navigation links, the switch between real and simulated nodes,
+//! export, link and language.
 
 use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::state::{Learn, Model, Timeline, Ui};

@@ -13,7 +13,7 @@ use crate::view::controls::dock::undo;
 use crate::view::widgets::icon::{self, icon};
 
 const WIDTH: f64 = 996.0;
-/// The limit of marks.
+/// The maximum number of marks on the time line.
 const MARKS: usize = 300;
 /// How many presses of an arrow key cross the time line.
 const STEPS: u64 = 50;
@@ -78,7 +78,8 @@ fn pace(props: &PanelProps, model: &Model, id: &'static str) -> Html {
         handle.act(Travel::Pace(pace.unwrap_or_default()));
     };
     let paces = [(-1, "speed-slower"), (0, "speed-normal"), (1, "speed-faster")].map(|(pace, name)| {
-        // Once an option has been chosen by hand, it ignores its attribute. A new one does not.
+        // Once an option has been chosen by hand, it ignores its `selected` attribute, so the key
+        // forces a new element.
         let selected = pace == model.playback.pace;
         html! { <option key={format!("{pace}{selected}")} value={pace.to_string()} {selected}>{ words.get(name) }</option> }
     });

@@ -8,7 +8,7 @@ use crate::browser::address;
 use crate::model_handle::PanelProps;
 use crate::view::widgets::term::term_class;
 
-/// The time that one bar stands for, in ms.
+/// The time that one bar covers, in ms.
 const BAR_MS: u64 = 500;
 
 #[component]
@@ -48,8 +48,8 @@ fn count(words: &Words, demo: &Demo) -> String {
     words.with(key, &args![n = demo.confirmed, lost])
 }
 
-/// Marks the last fault, while it lies within the chart. Its pause is known once the writes have
-/// been read back.
+/// Marks the last fault, while it is within the chart. Its pause is known once the writes have been
+/// read back.
 fn fault(words: &Words, demo: &Demo, chronicle: &Chronicle, now: u64) -> Option<Html> {
     let (action, at) = chronicle.fault?;
     let span = demo.rate.len() as u64 * BAR_MS;

@@ -7,7 +7,7 @@ use yew::prelude::*;
 use crate::model_handle::PanelProps;
 use crate::view::widgets::term::term_class;
 
-/// How many elections have room.
+/// How many elections are shown.
 const SHOWN: usize = 3;
 
 #[component]
@@ -17,7 +17,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
     let elections = model.chronicle().elections;
     let term = |term: u64| words.with("elections-term", &args![term]);
     let lines = elections.iter().enumerate().rev().take(SHOWN).map(|(place, election)| {
-        // The page came to real nodes after their first election.
+        // With real nodes, the first election happened before the page was opened.
         let is_seen = !is_real || 0 < place;
         let when = if is_real { ("elections-ago", ((js_sys::Date::now() as u64).saturating_sub(election.at) / 1_000).to_string()) } else { ("elections-at", format!("{}.{}", election.at / 1_000, election.at / 100 % 10)) };
         html! {

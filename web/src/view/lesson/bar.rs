@@ -200,7 +200,7 @@ fn guessed(model: &Model, progress: &LessonProgress) -> Html {
     let (Some(guess), Phase::Done) = (progress.guess, progress.phase()) else {
         return html! {};
     };
-    // The outcome begins with the winner.
+    // The first node that the outcome's text names is the winner.
     let key = if Some(guess) == progress.moment {
         "lesson-guess-right"
     } else {

@@ -1,4 +1,4 @@
-//! The layout of a lesson under way: the stage, the logs where the lesson speaks of them, and the
+//! The layout of a lesson in progress: the stage, the logs where the lesson mentions them, and the
 //! lesson's bar.
 
 use otterkeeper_web_model::state::Model;

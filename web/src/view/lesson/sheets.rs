@@ -1,4 +1,4 @@
-//! Documents for print: the summary of a lesson, the page for teachers, and the way to a real
+//! Documents for print: the summary of a lesson, the page for teachers, and how to run a real
 //! cluster.
 
 use otterkeeper_sim::scenario::{Lesson, Order};
@@ -29,7 +29,7 @@ const PAPERS: &[(&str, &str)] = &[
     ("lock", "ZooKeeper 2.4"),
     ("cap", "Gilbert and Lynch, 2002"),
 ];
-/// How many words are read in a minute, and how many tasks are done.
+/// The assumed words read per minute, and tasks done per minute.
 const WORDS: usize = 180;
 const TASKS: usize = 2;
 /// Words that both languages have, for the glossary.
@@ -101,7 +101,7 @@ fn server(words: &Words) -> Html {
         ),
     ];
     let steps = steps.map(|(key, code)| html! { <li>{ words.get(key) }<pre>{ code }</pre></li> });
-    // Whoever publishes the page says where the project lives.
+    // Whoever publishes the page sets the URL of the project's source.
     let source = dom::element("source").and_then(|element| element.get_attribute("href"));
     let source = source.map(|href| html! { <a {href}>{ words.get("real-source") }</a> });
     html! { <><h1>{ words.get("real") }</h1><p>{ words.get("real-intro") }</p>{ for source }<ol>{ for steps }</ol></> }

@@ -35,7 +35,7 @@ pub(super) fn bar(handle: &ModelHandle, words: &Words, live: &Live) -> Html {
     }
 }
 
-/// Where the lines on this page come from, and whether they are still true.
+/// Where the data on this page comes from, and whether it is still current.
 fn state(handle: &ModelHandle, words: &Words, live: &Live) -> Html {
     let (cluster, node) = (&live.cluster, live.cluster.by);
     match (&live.silence, live.heard_ms, &cluster.waits) {

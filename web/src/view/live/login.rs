@@ -37,7 +37,7 @@ pub(super) fn identity(handle: &ModelHandle, words: &Words, login: &Login) -> Ht
     }
 }
 
-/// Why a request has failed, with the way to sign in if that helps.
+/// Why a request has failed, with a sign-in button if that helps.
 pub(super) fn failure(handle: &ModelHandle, words: &Words, why: &ApiError) -> Html {
     let sign_in = (*why == ApiError::AdminsOnly).then(|| {
         let onclick = handle.listener(|handle, _: MouseEvent| live::open_form(handle));

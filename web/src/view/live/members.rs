@@ -66,7 +66,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
 fn cells(model: &Model, live: &Live, report: &Report) -> Vec<String> {
     let id = report.view.id;
     let (view, unknown) = (&report.view, || "\u{2013}".to_owned());
-    // Of a follower, the link to its leader counts.
+    // For a follower, show the round trip to its leader.
     let trips = report.links.iter().filter(|link| link.up);
     let to_leader = trips.clone().find(|link| Some(link.to) == view.leader);
     let slowest = trips.filter_map(|link| link.round_trip_us).max();

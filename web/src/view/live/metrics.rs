@@ -23,7 +23,7 @@ const METRICS: [(&str, Metric); 9] = [
     ("figure-sessions", |all| floats(&all.sessions)),
     ("figure-memory", |all| floats(&all.memory_bytes)),
 ];
-/// The dashes of the members' lines, in turn, so that colour is not all that tells them apart.
+/// The dashes of the members' lines, used in turn, so that they differ in more than colour.
 const DASHES: [&str; 3] = ["none", "6 4", "1 4"];
 
 fn floats(counts: &[Option<u64>]) -> Vec<Option<f64>> {

@@ -1,4 +1,4 @@
-//! What an operator can do to the cluster: the buttons, the question before, and the result after.
+//! The operator's controls for the cluster: the buttons, the confirmation, and the result.
 
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Words;
@@ -10,7 +10,7 @@ use crate::browser::dom;
 use crate::live;
 use crate::model_handle::ModelHandle;
 
-/// Why the visitor cannot manage the cluster yet, and the way to change that.
+/// Why the visitor cannot manage the cluster yet, and how to change that.
 fn locked(handle: &ModelHandle, words: &Words, live: &Live) -> Option<Html> {
     if !live.login.is_unlocked {
         let unlock = button(handle, "browser-unlock", "primary", live::open_form);
@@ -20,7 +20,7 @@ fn locked(handle: &ModelHandle, words: &Words, live: &Live) -> Option<Html> {
     (!live.login.is_administrator).then(|| html! { <p class="quote">{ why }</p> })
 }
 
-/// The question before the planned operation.
+/// The confirmation prompt for the planned operation.
 pub(super) fn question(handle: &ModelHandle, words: &Words, live: &Live) -> Html {
     let Some(planned) = &live.planned else {
         return html! { <div></div> };
@@ -110,7 +110,7 @@ pub(super) fn of_members(
             live::change(handle, |live| live.plan(operation.clone()));
         })
     });
-    // The form stays in the page during the question, so that a refusal does not empty it.
+    // The form stays in the page during the confirmation, so that a refusal does not empty it.
     let controls = locked(handle, words, live).unwrap_or_else(|| {
         html! { <div hidden={live.planned.is_some()}><div class="row">{ for buttons }</div>{ add_form(handle, words, live) }</div> }
     });

@@ -42,7 +42,8 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let rows = live.pages.iter().flatten().flat_map(|page| &page.rows);
     let rows = rows.enumerate().map(|(key, row)| {
         let cells = row.iter().enumerate().map(|(key, cell)| {
-            // A column of its own would be scrolled out of sight.
+            // The button goes into the first cell, because a column of its own would be scrolled
+            // out of view.
             let end =
                 (key == 0 && !watches && cell != UNKNOWN).then(|| end_button(props, model, cell));
             html! { <td {key}>{ cell.clone() }{ for end }</td> }

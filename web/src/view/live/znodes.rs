@@ -68,7 +68,7 @@ impl Page<'_> {
         self.handle.listener(|handle, _| live::open_form(handle))
     }
 
-    /// A listener for a change, which first has the visitor allow changes.
+    /// A listener for a change, which first asks the visitor to unlock changes.
     fn unlocked(self, then: Callback<MouseEvent>) -> Callback<MouseEvent> {
         if self.live.login.is_unlocked {
             then
@@ -92,7 +92,7 @@ impl Page<'_> {
         self.words.with(key, &args![n = Word::Count(count as u64)])
     }
 
-    /// How the last action went.
+    /// The result of the last action.
     fn outcome(self) -> Html {
         let (text, class) = match &self.znodes.outcome {
             _ if self.znodes.is_busy => (self.words.get("live-running"), None),

@@ -1,6 +1,6 @@
-//! The calls of clients: whether one order explains them, which reads returned an old state, and
-//! which outcomes are unknown. A chart shows a bar for each call from its request to its reply, and
-//! a list says the same.
+//! The clients' calls: whether they are linearizable, which reads returned an old state, and which
+//! outcomes are unknown. A chart shows a bar for each call from its request to its reply, and a
+//! list shows the same data.
 
 mod bands;
 mod chart;
@@ -27,7 +27,7 @@ use crate::view::widgets::icon::{self, icon};
 /// The width of the chart, and where its bars begin.
 const WIDTH: f64 = 312.0;
 const LEFT: f64 = 26.0;
-/// The limits of bars and of lines, the newest.
+/// The maximum numbers of bars and of list rows. The newest are kept.
 const BARS: usize = 150;
 const SHOWN: usize = 40;
 /// How many seconds the visitor can choose; 0 is the whole run.
@@ -124,7 +124,7 @@ fn newest<'a>(model: &Model, bars: &[Bar<'a>]) -> Vec<Bar<'a>> {
     bars
 }
 
-/// The judgements: whether one order explains the replies, how old local reads were, and how long
+/// The verdicts: whether the replies are linearizable, how stale local reads were, and how long
 /// replies took.
 fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
     let words = &model.words;

@@ -236,8 +236,8 @@ fn sessions(model: &Model, id: NodeId) -> Html {
     html! { <><h3>{ words.get("fact-sessions") }</h3><table class="grid"><tbody>{ rows }</tbody></table></> }
 }
 
-/// A message. One under way can be dropped, delayed, duplicated or delivered; from one that has
-/// ended, a button leads back to a moment at which it was under way.
+/// A message. One in flight can be dropped, delayed, duplicated or delivered; from one that has
+/// ended, a button leads back to a moment at which it was in flight.
 fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     let words = &model.words;
     let at = |time| seconds(model.run.since_start(time).0);

@@ -131,7 +131,7 @@ fn cell(words: &Words, cell: &Cell) -> Html {
     }
 }
 
-/// What became of the newest write on one side of a split.
+/// The status of the newest write on one side of a split.
 fn caption(model: &Model, copies: &Copies, rows: usize) -> Html {
     let (key, class) = if copies.is_committed {
         ("logs-committed", "fine")

@@ -38,7 +38,7 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
         html! { <tr key={from.0}><th scope="row">{ from.0 }</th>{ for cells }</tr> }
     });
     if model.recorded.is_some() {
-        // Nothing can be done to the links of the past.
+        // A recording's links cannot be changed, so show only the run's controls.
         return html! { <section class="panel network">{ header::run_controls(props, model.run.nodes, model.run.seed) }</section> };
     }
     html! {

@@ -16,7 +16,7 @@ use crate::view::controls::export::ExportMenu;
 use crate::view::widgets::field::Field;
 use crate::view::widgets::icon::{self, icon};
 
-/// The limit of interventions that are listed.
+/// The maximum number of interventions listed.
 const SHOWN: usize = 60;
 
 #[component]

@@ -1,5 +1,5 @@
 //! The space-time diagram: a lane for each node and client, a line for each message, and a table
-//! that says the same. The canvas is drawn whenever the component is.
+//! that shows the same data. The canvas is drawn whenever the component is.
 
 use core::cell::RefCell;
 use std::rc::Rc;
@@ -20,7 +20,7 @@ use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::widgets::filter::filter;
 use crate::view::widgets::icon::{self, icon};
 
-/// The limit of rows in the table.
+/// The maximum number of rows in the table.
 const ROWS: usize = 30;
 
 #[component]
@@ -115,7 +115,7 @@ fn lanes(props: &PanelProps, model: &Model) -> Vec<Html> {
     nodes.chain([0]).map(lane).collect()
 }
 
-/// The horizontal positions at which a drag began and at which it is.
+/// The start and the current x coordinate of a drag.
 type Drag = Rc<RefCell<Option<(f64, f64)>>>;
 
 /// Whether the pointer has hardly moved since it was pressed.
@@ -226,7 +226,7 @@ fn picked(model: &Model, (width, height): (f64, f64), (x, y): (f64, f64)) -> Act
     }
 }
 
-/// Selects a message at a moment at which it was under way. With the lens the moment stays, because
+/// Selects a message at a moment at which it was in flight. With the lens the moment stays, because
 /// it shows both causes and effects.
 fn go(model: &Model, diagram: &Diagram, trace: &MessageTrace) -> Action {
     if trace.event == 0 || model.diagram.lens {
@@ -427,7 +427,7 @@ impl Pen {
         }
     }
 
-    /// Veils the parts of lanes that are neither causes nor possible effects.
+    /// Dims the parts of lanes that are neither causes nor possible effects.
     fn veil(&self, diagram: &Diagram) {
         let Some(lens) = &diagram.lens else { return };
         self.context.set_global_alpha(0.8);

@@ -84,7 +84,7 @@ struct LineProps {
     handle: ModelHandle,
     place: usize,
     event: Rc<SimEvent>,
-    /// How many events the line stands for.
+    /// How many events the line summarises.
     times: u64,
     lang: Lang,
 }
@@ -191,7 +191,7 @@ pub(crate) fn spoken(model: &Model) -> Option<(u64, String)> {
     Some((event.number, wording::describe_event(&model.words, event)))
 }
 
-/// A reply that no order explains, with the command of its call.
+/// A reply that violates linearizability, with the command of its call.
 pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
     let (cluster, words) = (model.cluster(), &model.words);
     let call = cluster.calls(why.client).find(|call| call.tag == why.tag);
@@ -199,8 +199,8 @@ pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
     wording::misfit(words, why, &asked.unwrap_or_default())
 }
 
-/// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it
-/// holds.
+/// How a guarantee has broken: the action that jumps to the event, and what the checker saw. `None`
+/// while it holds.
 pub(crate) fn broken(model: &Model, guarantee: Property) -> Option<(Travel, String)> {
     let violations = model.cluster().counterexamples();
     let found = violations

@@ -48,7 +48,8 @@ struct Promises {
     has_count: bool,
     /// Whether those that hold are listed too.
     all: bool,
-    /// The broken invariants, each with the way to the event and what the checker saw.
+    /// The broken invariants, each with the action that jumps to the event and what the checker
+    /// saw.
     broken: Vec<(Property, (Travel, String))>,
 }
 

@@ -16,7 +16,7 @@ use crate::model_handle::PanelProps;
 use crate::view::widgets::filter::filter;
 use crate::view::widgets::icon::{self, icon};
 
-/// How long changes outside of the shown page are reported, and how many of them by name.
+/// How long changes outside the shown page are reported, and how many of them by name.
 const RECENT: Span = Span::from_ms(2_000);
 const NAMED: usize = 3;
 
@@ -247,7 +247,7 @@ fn acl(words: &Words, list: Vec<Acl>) -> Html {
     }
 }
 
-/// Deletes the chosen znode with its children, after a question that says how many they are.
+/// Deletes the chosen znode with its children, after a confirmation that shows how many they are.
 fn delete(props: &PanelProps, model: &Model) -> Html {
     let words = &model.words;
     let path = &model.panels.znode;

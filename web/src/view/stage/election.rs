@@ -28,7 +28,7 @@ pub(super) fn arrows(model: &Model, layout: &Layout) -> Html {
             </g>
         }
     };
-    // Where two cross, the shorter one stays whole.
+    // Where two arrows cross, the shorter one is drawn on top.
     let mut votes = model.votes_cast();
     let length = |vote: &Vote| {
         layout

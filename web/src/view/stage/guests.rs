@@ -57,7 +57,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
     html! { <g class="guests"><g>{ for threads }</g><g>{ for marks }</g><g>{ for more }</g></g> }
 }
 
-/// Lets the console talk through a client, where the console is in sight.
+/// Lets the console talk through a client, if the console is visible.
 fn select(handle: &ModelHandle, model: &Model, guest: Guest) -> Option<Callback<MouseEvent>> {
     let select = handle.listener(move |handle, _| {
         handle.act(Client::Select(guest.id));

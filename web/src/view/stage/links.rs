@@ -30,7 +30,7 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
     let cluster = model.cluster();
     let ids = || layout.nodes.iter().map(|(id, _)| *id);
     let pairs = ids().flat_map(|from| ids().map(move |to| (from, to)));
-    // Of two leaders, the one that is cut off has the links that are worth a look.
+    // With two leaders, show the links of the one that is cut off.
     let stranded = model.old_leader().or_else(|| model.leader());
     let stranded = stranded.filter(|id| {
         layout
@@ -75,7 +75,7 @@ fn Link(link: &LinkProps) -> Html {
     };
     let names = args![from = link.from.0, to = link.to.0, state = words.get(name)];
     let label = words.with("stage-link", &names);
-    // The cross is at the end that hears nothing, which tells the direction of a one-way cut.
+    // The cross is at the end that hears nothing, which shows the direction of a one-way cut.
     let cross = (!link.is_up).then(|| {
         let spot = if link.sinks { b } else { between(a, b, 0.72) };
         html! { <g class="cross" transform={spot.translate()}><circle r="10" /><path d="M-3.500-3.500l7 7m0-7l-7 7" /></g> }

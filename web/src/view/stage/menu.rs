@@ -66,7 +66,7 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         let (handle, anchor) = (handle.clone(), anchor.clone());
         let onclick = Callback::from(move |_: MouseEvent| {
             handle.act(action.clone());
-            // The button is gone, and the keyboard goes on where the menu was opened.
+            // The button is gone, so return the focus to where the menu was opened.
             dom::focus_later(anchor.clone());
         });
         html! { <button key={id} role="menuitem" data-testid={format!("menu-{id}")} {onclick}>{ inside }</button> }
@@ -148,7 +148,7 @@ fn beside_card(id: &str) -> Option<(&'static str, String)> {
     ))
 }
 
-/// What is done often, and what is done rarely.
+/// The common entries of the menu, and the rare ones.
 fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     let cluster = model.cluster();
 
@@ -201,7 +201,7 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
 /// window that is closest to its node, or else below them all.
 fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
     let window = element("app")?.get_bounding_client_rect();
-    // An otter's labels are beside it in the markup.
+    // An otter's labels are its siblings in the DOM, so measure their parent.
     let bounds = |id| {
         let otter = element(&format!("node-{id}"))?.parent_element()?;
         Some(otter.get_bounding_client_rect())

@@ -1,4 +1,4 @@
-//! What the page has to say over the stage, other than the headline.
+//! Notices over the stage, other than the headline.
 
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Word;
@@ -25,8 +25,8 @@ pub(super) fn above(model: &Model) -> Option<Html> {
     recorded_line(model)
 }
 
-/// Warns that the nodes have a bug, or among all panels that they lack PreVote, and offers the
-/// cure.
+/// Warns that the nodes have a bug, or with all panels open that they lack PreVote, and offers a
+/// fix.
 pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
     if model.run.is_classic && model.ui.more && model.is_simulated() {
         let (nodes, seed) = (model.run.nodes, model.run.seed);
@@ -44,7 +44,8 @@ pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
     })
 }
 
-/// Explains the fourth role where a lesson stops at one before the lesson on votes introduces it.
+/// Explains the pre-candidate role if a lesson stops at one before the lesson on votes has
+/// introduced it.
 pub(super) fn aside(model: &Model) -> Option<Html> {
     model
         .course

@@ -21,7 +21,7 @@ use crate::model_handle::ModelHandle;
 use crate::view::widgets::term::term_class;
 
 /// The ring's two halves, from the name tag up to the head. Both drain alike, so that no part of
-/// the time that is left lies behind the tag.
+/// the time that is left is hidden behind the tag.
 const TIMER: &str = "M45 36.600A58 58 0 0 0 37-44.700M-45 36.600A58 58 0 0 1-37-44.700";
 
 #[derive(Clone, PartialEq, Properties)]
@@ -45,12 +45,12 @@ pub(super) struct OtterProps {
     /// Whether all panels are open, where an otter also shows that it has no value.
     is_detailed: bool,
     tally: Option<Tally>,
-    /// Whether its disk is stalled, if the disk is stalled or busy.
+    /// `Some(true)` if its disk is stalled, `Some(false)` if it is busy, and otherwise `None`.
     disk: Option<bool>,
     /// The messages that wait for the disk.
     waiting: Vec<Shape>,
     is_selected: bool,
-    /// Whether the lesson speaks of this node.
+    /// Whether the lesson mentions this node.
     is_marked: bool,
     is_dragged: bool,
     /// Whether the picture is so small that the labels, which do not shrink, have to be shorter.
@@ -114,7 +114,7 @@ impl OtterProps {
             term: member.map_or(stored_term, |member| member.term.0),
             commit: member.map_or(0, |member| member.commit.0),
             applied: member.map_or(0, |member| member.applied.0),
-            // The data of real servers is none of the stage's business.
+            // The stage does not read the data of real servers, so it shows their commit index.
             held: if is_watched {
                 member.map(|member| format!("#{}", member.commit))
             } else {
@@ -143,12 +143,12 @@ impl OtterProps {
     }
 }
 
-/// The role as tests and the style sheet know it.
+/// The role's name in tests and in the style sheet.
 pub(crate) fn form(role: Role) -> &'static str {
     role_name(role).trim_start_matches("role-")
 }
 
-/// The same for any node: `down` if it does not run, and `unknown` if nothing tells.
+/// The same for any node: `down` if it does not run, and `unknown` if its role is not known.
 pub(crate) fn form_of(cluster: &dyn ClusterView, id: NodeId) -> &'static str {
     match cluster.member(id) {
         Some(member) => form(member.role),
@@ -211,7 +211,8 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
                 { for ice }
             </g>
             { labels(words, otter) }
-            // With one child more, Yew would reuse the focused group for another.
+            // Always render this group: with a varying number of children, Yew would reuse the
+            // focused group for another.
             <g>{ for otter.restart.map(|spot| restart(words, otter, spot)) }</g>
         </g>
     }
@@ -264,7 +265,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
             words.with("term", &args![term = otter.term])
         }
     });
-    // Most otters are followers, so that word is the one to go.
+    // Most otters are followers, so that label is dropped when space is short.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
     let tag = if otter.has_tag {
         let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
@@ -312,7 +313,7 @@ fn restart(words: &Words, otter: &OtterProps, spot: Point) -> Html {
         handle.act(Ui::Select(Some(Selection::Node(id))));
         handle.act(Intervene::Restart);
     });
-    // The keyboard has the same in the menu.
+    // Keyboard users have the same action in the menu.
     html! {
         <g class="restart" data-testid="restart" role="button" {onclick}>
             { plate("plate", spot, at(76.0, 30.0), 15) }{ text("mid", spot.plus(0.0, 5.0), words.get("tool-restart")) }

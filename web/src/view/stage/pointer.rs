@@ -23,7 +23,7 @@ pub(super) enum Grip {
     #[default]
     Nothing,
     Stroke(Vec<Point>),
-    /// A node, where the pointer took it, and how far the node had been moved before.
+    /// A node, where the pointer grabbed it, and how far the node had been moved before.
     Node(NodeId, Point, (f64, f64)),
 }
 
@@ -99,7 +99,7 @@ pub(super) fn listeners(
     ]
 }
 
-/// Has the stage get the pointer's events until it is released, also from beyond its edge.
+/// Captures the pointer for the stage until it is released, even beyond the stage's edge.
 fn capture(event: &PointerEvent) {
     if let Some(stage) = element("stage") {
         let _ = stage.set_pointer_capture(event.pointer_id());

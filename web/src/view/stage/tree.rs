@@ -52,7 +52,7 @@ pub(crate) fn colour(client: ClientId) -> String {
     }
 }
 
-/// The way from a parent to a child.
+/// The SVG path from a parent to a child.
 fn bough(layout: &TreeLayout, child: &Box) -> String {
     let (from, to) = (child.parent, child.middle);
     if layout.is_tall {

@@ -1,5 +1,5 @@
-//! Fields that keep what a visitor types while the page is drawn again. A plain field gets the
-//! model's value with each drawing, which would take away what has not been entered yet.
+//! Fields that keep what a visitor types while the page is drawn again. A plain field is reset to
+//! the model's value on every redraw, which would discard uncommitted input.
 
 use yew::prelude::*;
 
@@ -24,10 +24,11 @@ pub(crate) struct FieldProps {
     pub(crate) inputmode: Option<&'static str>,
     #[prop_or_default]
     pub(crate) maxlength: Option<&'static str>,
-    /// Of a slider: the least value, the greatest and the step.
+    /// For a slider: the minimum, the maximum and the step.
     #[prop_or_default]
     pub(crate) range: Option<[&'static str; 3]>,
-    /// Takes the text when it is entered. Without this, the text stays until it is the value.
+    /// Called with the text when it is submitted. Without it, the typed text stays until the
+    /// model's value matches it.
     #[prop_or_default]
     pub(crate) enter: Option<Callback<String>>,
     #[prop_or_default]
@@ -46,7 +47,7 @@ pub(crate) fn Field(props: &FieldProps) -> Html {
     let onchange = props.enter.clone().map(|enter| {
         Callback::from(move |event: Event| {
             let text = typed.take().or_else(|| dom::input(&event));
-            // What the model does not take does not stay.
+            // Redraw, so that input which the model rejects is reset.
             redraw.force_update();
             enter.emit(text.unwrap_or_default());
         })

@@ -1,4 +1,4 @@
-//! A row of tabs. The Tab key stops once for all of them, and arrow keys go from one to the next.
+//! A row of tabs. It is a single tab stop, and arrow keys go from one to the next.
 
 use yew::prelude::*;
 
@@ -11,7 +11,7 @@ pub(crate) struct TabName {
     pub(crate) is_narrow: bool,
 }
 
-/// `choose` gets the place of the tab that is chosen next.
+/// `choose` gets the index of the tab that is chosen next.
 pub(crate) fn tabs(
     tabs: Vec<TabName>,
     chosen: usize,

@@ -89,7 +89,7 @@ fn stat(page: Page, stat: &Stat) -> Html {
     section(page, "browser-stat", None, facts(page, all))
 }
 
-/// A time as logs have it. The system's znodes have none.
+/// Formats a time as logs do. The system znodes have none.
 fn date(ms: u64) -> Option<String> {
     let date = js_sys::Date::new(&(ms as f64).into());
     let iso =

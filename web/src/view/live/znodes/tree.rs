@@ -23,7 +23,7 @@ pub(super) fn side(page: Page) -> Html {
     let is_chosen = |row: &Row| matches!(row, Row::Znode(one) if one.path == znodes.chosen.path);
     let chosen = rows.iter().position(is_chosen);
     let items = rows.iter().enumerate().map(|(place, row)| {
-        // The Tab key stops once in the tree.
+        // The tree is a single tab stop.
         let stop = if place == chosen.unwrap_or(0) {
             "0"
         } else {
@@ -103,7 +103,7 @@ fn znode(page: Page, node: &Node, tabindex: &'static str) -> Html {
     };
     let name = if path == "/" { "/" } else { path::name(path) };
     let hit = znodes.search.hit(path).unwrap_or_default();
-    // A long name is cut in its middle, because only their numbers tell sequential znodes apart.
+    // A long name is cut in its middle, because only their numbers distinguish sequential znodes.
     let digits = name
         .bytes()
         .rev()
@@ -176,7 +176,7 @@ struct InSightProps {
     is_search: bool,
 }
 
-/// Scrolls a row into sight when it is chosen, or when the tree takes the place of a search.
+/// Scrolls a row into view when it is chosen, or when the tree replaces a search.
 #[component]
 fn InSight(props: &InSightProps) -> Html {
     use_effect_with((props.id.clone(), props.is_search), |(id, _)| {

@@ -91,14 +91,14 @@ fn tools(page: Page) -> Html {
         });
         page.button("browser-download", "btn", Some(DOWNLOAD), save)
     });
-    // Deleting takes a permission on the parent, so a znode that cannot be read may still be
+    // Deleting requires a permission on the parent, so a znode that cannot be read may still be
     // deleted.
     let exists = chosen.editor().is_some() || chosen.error == Some(Error::NoAuth);
     let delete = (exists && !path::is_system(&chosen.path)).then(|| {
         let doom = page.asking(|znodes| vec![znodes.doom()]);
         page.button("live-delete", "btn danger", None, page.unlocked(doom))
     });
-    // Each keeps its place when another is missing, so that the focus stays where it is.
+    // Each button keeps its slot when another is missing, so that the focus stays where it is.
     let [views, kind, download, delete] =
         [views, kind, download, delete].map(Option::unwrap_or_default);
     html! { <div class="zb-tools">{ views }{ kind }<span class="grow"></span>{ download }{ delete }</div> }

@@ -1,4 +1,4 @@
-//! What was broken while clients made their calls, and for how long.
+//! The faults that were active while clients made their calls, and their durations.
 
 use litemap::LiteMap;
 use otterkeeper_sim::base::id::NodeId;
@@ -9,14 +9,14 @@ use otterkeeper_web_model::state::Model;
 /// How many bands are shown, the newest.
 const BANDS: usize = 5;
 
-/// Something that was broken from one moment to another.
+/// One fault, from its start to its end.
 pub(super) struct Band {
     pub(super) from: Span,
     pub(super) to: Span,
     pub(super) text: String,
 }
 
-/// What was broken after a moment.
+/// The faults that were active after a moment.
 pub(super) fn bands(model: &Model, from: Span) -> Vec<Band> {
     let mut open: LiteMap<(&'static str, Option<NodeId>), Span> = LiteMap::new();
     let mut cuts = 0_u32;

@@ -1,5 +1,5 @@
-//! The chart of the calls: a lane for each client, a bar for each call, and what was broken behind
-//! them.
+//! The chart of the calls: a lane for each client, a bar for each call, and the faults in the
+//! background.
 
 use litemap::LiteMap;
 use otterkeeper_sim::base::time::{Span, Time};
@@ -17,11 +17,11 @@ use crate::model_handle::PanelProps;
 /// The height of a bar with its gap, and of a strip that names a fault.
 const BAR: f64 = 11.0;
 const STRIP: f64 = 14.0;
-/// The limit of lanes, and of the rows in a lane.
+/// The maximum number of lanes, and of rows per lane.
 const LANES: usize = 12;
 const ROWS: usize = 3;
 
-/// Where each bar stands. Calls of a client that overlap stand below each other.
+/// The position of each bar. Overlapping calls of one client are stacked.
 struct Layout<'a> {
     /// For each client, when each of its rows is free again.
     lanes: LiteMap<ClientId, Vec<Time>>,
@@ -120,7 +120,7 @@ fn axis(model: &Model, bars: &[Bar<'_>], bands: &[Band], (from, to): (Span, Span
     Axis::of(from, to, calls.chain(faults))
 }
 
-/// What was broken, as strips with names at the top and shadows behind the bars.
+/// The faults, as strips with names at the top and shadows behind the bars.
 fn strips(bands: &[Band], bottom: f64, x: &impl Fn(Span) -> f64) -> Vec<Html> {
     let strips = bands.iter().enumerate().map(|(row, band)| {
         let (left, right) = (x(band.from), x(band.to));
@@ -167,8 +167,8 @@ fn drawn_bar(
     }
 }
 
-/// Time that is stretched where much happens: a call takes milliseconds, and the next one can come
-/// seconds later.
+/// A time axis that is stretched where much happens: a call takes milliseconds, but the next one
+/// can come seconds later.
 struct Axis {
     /// Moments, and how far along the axis each is, from 0 to 1.
     stops: Vec<(u64, f64)>,

@@ -1,5 +1,4 @@
-//! The groups of calls that can be hidden: by client, and by kind. Hidden calls are judged all the
-//! same.
+//! The groups of calls that can be hidden: by client, and by kind. Hidden calls are still checked.
 
 use litemap::LiteMap;
 use otterkeeper_sim::sim::ClientId;
@@ -19,7 +18,7 @@ pub(super) const KINDS: [(&str, &str); 5] = [
     ("history-lost", "unknown"),
 ];
 
-/// The place of a call's kind in the list of kinds.
+/// The index of a call's kind in the list of kinds.
 pub(super) fn kind(bar: &Bar<'_>) -> usize {
     match bar.state {
         "failed" => 3,

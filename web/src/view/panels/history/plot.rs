@@ -17,7 +17,7 @@ pub(super) fn took(bar: &Bar<'_>) -> Option<u64> {
     Some(bar.end?.since(bar.call.invoked).0.max(1))
 }
 
-/// The least and the greatest power of ten around all values.
+/// The nearest powers of ten below and above all values.
 struct Scale {
     low: u32,
     high: u32,

@@ -10,11 +10,11 @@ use crate::browser::dom::{self, element};
 use crate::model_handle::PanelProps;
 use crate::view::panels::runs::compare;
 
-/// The width of the picture, and where time begins and ends in it.
+/// The width of the picture, and the x coordinates at which its time axis starts and ends.
 const WIDTH: f64 = 312.0;
 const LEFT: f64 = 28.0;
 const RIGHT: f64 = 304.0;
-/// The height of a lane for a pointer, and for a finger.
+/// The height of a lane for a mouse, and for touch screens.
 const HIGH: f64 = 24.0;
 const HIGH_NARROW: f64 = 38.0;
 
@@ -26,7 +26,7 @@ struct Lane {
     end: Span,
     /// The times of its own interventions, without those that it shares with its parent.
     interventions: Vec<Span>,
-    /// Up to when the lane is the past of the present moment.
+    /// Up to which time this lane is part of the current branch's history.
     past: Option<Span>,
 }
 
@@ -102,7 +102,7 @@ impl Scale {
         self.high * (row as f64 + 0.5)
     }
 
-    /// The time at a place, also beside the picture.
+    /// The time at an x coordinate, which may be outside the picture.
     fn time(self, x: f64) -> Span {
         Span(((x - LEFT) / (RIGHT - LEFT) * self.end.0 as f64).max(0.0) as u64)
     }
@@ -294,7 +294,7 @@ mod tests {
         let past: Vec<_> = lanes.iter().map(|lane| lane.past).collect();
         assert_eq!(past, [Some(ms(1_000)), None, None, Some(ms(1_000))]);
         assert_eq!(head, 3);
-        // Before its fork, a branch is its parent.
+        // Before its fork, a branch shares its parent's history.
         model.update(Timeline::Switch(2));
         model.seek(ms(2_200));
         let (lanes, head) = super::lanes(&model.run);

@@ -38,7 +38,7 @@ pub(super) fn mark(thread: &Thread) -> Html {
     }
 }
 
-/// A bell for each watch, in the colour of its client. Those of one znode stand in a row.
+/// A bell for each watch, in the colour of its client. Those of one znode are drawn in a row.
 pub(super) fn bells(model: &Model, layout: &TreeLayout, ties: &[Thread]) -> Html {
     let watches = || {
         ties.iter()
