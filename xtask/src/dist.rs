@@ -16,7 +16,7 @@ use crate::{install, notices, page, toolchain};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const NEEDRESTART: &str = "etc/needrestart/conf.d/otterkeeper.conf";
-/// Where a system has the server.
+/// The path of the installed server.
 const BINARY: &str = "usr/bin/otterkeeper";
 const SETTINGS: &str = "etc/otterkeeper/otterkeeper.toml";
 /// Outside `PATH`, so that it hides no script of ZooKeeper.
@@ -57,7 +57,7 @@ pub(crate) fn program() -> PathBuf {
     folder().join("root").join(BINARY)
 }
 
-/// Packs a server into this folder, in place of what is there, and returns the packages.
+/// Packages a server into this folder, replacing its contents, and returns the packages.
 pub(crate) fn pack(server: &Path, folder: &Path) -> Result<Vec<PathBuf>> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
@@ -73,7 +73,7 @@ pub(crate) fn pack(server: &Path, folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(packages)
 }
 
-/// Puts all files where a system has them.
+/// Lays out all files at their installed paths.
 fn lay_out(server: &Path, root: &Path) -> Result<()> {
     let binary = root.join(BINARY);
     put(server, &binary)?;
@@ -81,7 +81,7 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
     let documents = root.join("usr/share/doc/otterkeeper");
     for (from, to) in [
         ("otterkeeper.toml", SETTINGS),
-        // By this copy, the server recognises settings that nobody has edited.
+        // The server compares against this copy to recognise settings that nobody has edited.
         ("otterkeeper.toml", "usr/share/otterkeeper/otterkeeper.toml"),
         ("zkServer.sh", SCRIPT),
         (
@@ -254,7 +254,7 @@ fn maintainer() -> String {
     format!("{name} <{address}>")
 }
 
-/// What a program prints.
+/// Runs a command, and returns its standard output.
 fn stdout_of(command: &mut Command) -> Result<String> {
     let output = command.output()?;
     ensure!(output.status.success(), "{command:?} fails");

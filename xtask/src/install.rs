@@ -40,8 +40,7 @@ const BUN: &str = "1.5.0";
 /// The oldest Node that the npm package supports, and one that has its own WebSocket.
 const NODES: [u32; 2] = [20, 24];
 const RUFF: &str = "ruff==0.14.0";
-/// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none
-/// as new.
+/// The minimum version of `cargo-nextest`, which is installed if the machine's is older or missing.
 const NEXTEST: &str = "0.9.143";
 /// Only this version is used, because others generate other mutants.
 const CARGO_MUTANTS: &str = "27.1.0";
@@ -76,7 +75,7 @@ pub(crate) fn debian(packages: &[&str]) -> Result<()> {
         bail!("Debian packages are missing. Install them with:\n  sudo apt-get install {list}");
     }
     let _turn = apt_turn();
-    // SAFETY of the machine: apt removes nothing, it only adds the named packages and their
+    // This is safe for the machine: apt removes nothing, and only adds the named packages and their
     // dependencies.
     let quiet = |step: Step| step.env("DEBIAN_FRONTEND", "noninteractive");
     quiet(Step::new("apt-get update", "apt-get").args(&["update"])).run()?;
@@ -113,7 +112,7 @@ pub(crate) fn wasm_opt() -> Option<PathBuf> {
     makes_small("binaryen", BINARYEN, "bin/wasm-opt")
 }
 
-/// `esbuild`, which shortens scripts and styles; `None` where npm cannot install it.
+/// `esbuild`, which minifies scripts and styles; `None` where npm cannot install it.
 pub(crate) fn esbuild() -> Option<PathBuf> {
     makes_small("esbuild", ESBUILD, "bin/esbuild")
 }
@@ -334,7 +333,7 @@ fn npm(name: &str, version: &str) -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// The version in the description that npm wrote.
+/// The version in the installed package's `package.json`.
 fn installed_version(folder: &Path) -> Option<String> {
     let description = std::fs::read(folder.join("package.json")).ok()?;
     let description: serde_json::Value = serde_json::from_slice(&description).ok()?;

@@ -1,5 +1,4 @@
-//! `cargo xtask nemesis`: real servers while everything goes wrong that can, for as long as one
-//! likes.
+//! `cargo xtask nemesis`: runs real servers under all kinds of faults, for any length of time.
 
 use core::time::Duration;
 use std::process::ExitCode;

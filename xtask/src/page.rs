@@ -123,7 +123,7 @@ fn rebuild(
     mut inputs: Vec<PathBuf>,
     fill: impl FnOnce(&Path) -> Result<()>,
 ) -> Result<()> {
-    // The recipe is an input too.
+    // This source file is an input too.
     inputs.push(crate::root().join(file!()));
     inputs.push(crate::root().join("web/model/texts.rs"));
     let stamp = || fingerprint(&[&inputs[..], &files(folder).unwrap_or_default()].concat());
@@ -199,7 +199,7 @@ fn write_texts(page: &Path) -> Result<()> {
 
 fn optimise(program: &Path, module: &Path) -> Result<()> {
     Step::new("optimise the page", program)
-        // A function that is written out at its only call is no longer like its copies, which pack
+        // An inlined function no longer resembles its other copies, and similar copies compress
         // well.
         .args(&["--no-inline=*"])
         // These passes shorten the module by removing repetition that compresses to almost nothing.
@@ -220,7 +220,7 @@ fn optimise(program: &Path, module: &Path) -> Result<()> {
         .map(drop)
 }
 
-/// Shortens the scripts and styles, which keep their names and what they export.
+/// Minifies the scripts and styles, which keep their names and what they export.
 fn shorten(program: &Path, page: &Path) -> Result<()> {
     let is_text = |path: &PathBuf| {
         path.extension()
@@ -236,7 +236,7 @@ fn shorten(program: &Path, page: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Tells the page how long its module is, so that it can say how much has come.
+/// Writes the module's size into the page, so that it can show the download's progress.
 fn say_length(page: &Path) -> Result<()> {
     let bytes = fs::metadata(page.join(MODULE))?.len();
     let start = page.join("start.js");
@@ -249,8 +249,8 @@ fn say_length(page: &Path) -> Result<()> {
     Ok(fs::write(start, filled)?)
 }
 
-/// Gives the page's worker the list of files to keep for work without a network, and a version of
-/// the whole list.
+/// Gives the page's service worker the list of files to cache for offline use, and a version of the
+/// whole list.
 fn keep_offline(page: &Path) -> Result<()> {
     let worker = page.join("worker.js");
     let mut hasher = DefaultHasher::new();

@@ -1,5 +1,5 @@
 //! `cargo xtask play`: builds the page and opens it, then builds the server and starts three nodes
-//! on loopback. It sees of the cluster what its users see: the ports and the command line.
+//! on loopback. It uses the cluster only as its users do, through the ports and the command line.
 
 mod preview;
 
@@ -32,7 +32,7 @@ const WASM: &str = "/otterkeeper_bg.wasm";
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long the servers may take to stop by themselves.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
-/// How many lines of a cluster that failed are shown.
+/// How many lines of a failed cluster's output are shown.
 const LAST_LINES: usize = 30;
 const POLL: Duration = Duration::from_millis(100);
 /// How often the sources of the page are checked for edits.
@@ -124,7 +124,7 @@ pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
 
 /// Fails if a node could not listen, so that nobody learns of it after minutes of building.
 fn check_node_ports(options: &Options) -> Result<()> {
-    // They stay open until the end, which also finds ranges that overlap.
+    // The listeners stay open until the end, which also detects overlapping port ranges.
     let mut listeners = Vec::new();
     for (flag, first) in [("--http", options.http), ("--zk", options.zk)] {
         ensure!(
@@ -404,7 +404,7 @@ const fn loopback(port: u16) -> SocketAddr {
     SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port)
 }
 
-/// The address of the node `nodes` places after the first.
+/// The address of the node at offset `nodes` from the first.
 fn after(mut first: SocketAddr, nodes: u16) -> SocketAddr {
     first.set_port(first.port() + nodes);
     first

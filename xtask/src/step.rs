@@ -1,6 +1,6 @@
 //! Runs other programs: the screen shows which one runs and for how long, a file keeps its output,
-//! and a failure names the command, its last lines and the way out. A signal to `xtask` stops the
-//! running program too.
+//! and a failure names the command, its last lines and advice on what to do. A signal to `xtask`
+//! stops the running program too.
 
 use core::cell::Cell;
 use core::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +21,7 @@ use nix::unistd::Pid;
 
 use crate::screen::Progress;
 
-/// A step that takes longer than this is taken for hanging, unless it is a build.
+/// A step that takes longer than this counts as hung, unless it is a build.
 const LIMIT: Duration = Duration::from_secs(30 * 60);
 /// The same for a step in the background, which may have to wait for CPU time.
 const BACKGROUND_LIMIT: Duration = Duration::from_secs(90 * 60);
@@ -29,7 +29,7 @@ const BACKGROUND_LIMIT: Duration = Duration::from_secs(90 * 60);
 const TAIL_LINES: usize = 60;
 const LOWEST_PRIORITY: i32 = 19;
 
-/// When a step is taken for hanging, and killed.
+/// When a step counts as hung, and is killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Limit {
     Never,
@@ -39,7 +39,8 @@ enum Limit {
 }
 
 impl Limit {
-    /// Why a step must end that has run for `total`, and has printed nothing for `silent`.
+    /// Why a step must be killed after running for `total` and printing nothing for `silent`, if it
+    /// must.
     fn exceeded(self, total: Duration, silent: Duration) -> Option<String> {
         match self {
             Self::Total(limit) if total > limit => {
@@ -67,9 +68,9 @@ pub(crate) struct Step {
     command: Command,
     advice: String,
     limit: Limit,
-    /// What the command gets when it exceeds its limit.
+    /// The signal that the command gets when it exceeds its limit.
     signal: Signal,
-    /// The exit codes that are no failure.
+    /// The exit codes that count as success.
     good_codes: &'static [i32],
     quiet: bool,
 }
@@ -78,7 +79,7 @@ pub(crate) struct Step {
 pub(crate) struct Outcome {
     pub(crate) status: ExitStatus,
     pub(crate) output: String,
-    /// Whether its exit code is no failure.
+    /// Whether its exit code counts as success.
     pub(crate) is_good: bool,
     /// Whether it was ended because it exceeded its limit.
     pub(crate) is_late: bool,
@@ -171,19 +172,21 @@ impl Step {
         self.limit(limit)
     }
 
-    /// For a build. An optimiser can be silent for any length of time on a busy machine.
+    /// Removes the time limit, for builds. An optimiser can be silent for any length of time on a
+    /// busy machine.
     pub(crate) fn unlimited(mut self) -> Self {
         self.limit = Limit::Never;
         self
     }
 
-    /// For a command that compiles tests and then runs them, one of which may hang.
+    /// Limits only the time without output, for a command that compiles tests and then runs them,
+    /// one of which may hang.
     pub(crate) fn limit_silence(mut self) -> Self {
         self.limit = Limit::Silence(default_limit());
         self
     }
 
-    /// For a command whose exit code reports a result, and not only a failure.
+    /// Sets the exit codes that count as success, for a command whose exit code reports a result.
     pub(crate) fn good_codes(mut self, codes: &'static [i32]) -> Self {
         self.good_codes = codes;
         self
@@ -394,7 +397,7 @@ fn spawn_at_lowest_priority(command: &mut Command) -> Result<Child> {
     Ok(child)
 }
 
-/// Notes that `child` has been waited for: the system may give its number to another process.
+/// Notes that `child` has been waited for: the system may give its PID to another process.
 pub(crate) fn reaped(child: &Child) {
     running().retain(|group| *group != pid(child));
 }

@@ -33,8 +33,8 @@ const DEBIAN_FILES: [&str; 4] = [
 ];
 /// The source of the standard library below rustup's folder for a compiler.
 const SOURCE: &str = "lib/rustlib/src/rust/library/std/Cargo.toml";
-/// How long rustup may take to fetch a target, over a slow line too. Without a network it gives up
-/// by itself.
+/// How long rustup may take to fetch a target, even over a slow connection. Without a network it
+/// gives up by itself.
 const RUSTUP_LIMIT: Duration = Duration::from_secs(600);
 /// The packages with a wasm target of other distributions that have a Rust of their own.
 const ELSEWHERE: &str = "Arch's `rust-wasm` or Fedora's `rust-std-static-wasm32-unknown-unknown`";
@@ -46,7 +46,7 @@ const CHOICE: &str = "OTTERKEEPER_WASM_TOOLCHAIN";
 pub(crate) enum Toolchain {
     /// The compiler that runs this program, with the target installed.
     Installed,
-    /// Debian's compiler, which builds the standard library along.
+    /// Debian's compiler, which also builds the standard library from source.
     Debian,
 }
 
@@ -88,7 +88,7 @@ impl Toolchain {
         Self::debian()
     }
 
-    /// A step that calls `cargo build` for `target` with `arguments`; the result lies below
+    /// A step that calls `cargo build` for `target` with `arguments`; the result is stored below
     /// `target/wasm`. `std` names the parts of the standard library to build where none is
     /// installed.
     pub(crate) fn build(self, what: &str, target: &str, std: &str, arguments: &[&str]) -> Step {
@@ -96,10 +96,10 @@ impl Toolchain {
     }
 
     /// As [`build`](Self::build), with a standard library that is built for size too, where its
-    /// source can be had. That of rustup is built for speed and brings a text for each panic, which
-    /// takes a twelfth of the page. So a panic in the page says nothing; the link that the page
-    /// then shows opens the run, and `otterkeeper replay` panics with a text when it plays the
-    /// script that is exported there.
+    /// source is available. The one from rustup is built for speed and includes a message for each
+    /// panic, which takes a twelfth of the page. So a panic in the page has no message; the link
+    /// that the page then shows opens the run, and `otterkeeper replay` panics with a message when
+    /// it plays the script that is exported there.
     pub(crate) fn build_small(self, what: &str, target: &str, arguments: &[&str]) -> Step {
         let std = "std,panic_abort";
         let step = self.build(what, target, std, arguments);
@@ -188,12 +188,12 @@ fn has_target(target: &str) -> bool {
 }
 
 /// Whether the installed compiler has the source of its standard library, or rustup can fetch it.
-/// Without the source the page is somewhat larger, and works all the same.
+/// Without the source the page is somewhat larger, and works anyway.
 fn has_source() -> bool {
     component("rust-src", Path::new(SOURCE)).is_some()
 }
 
-/// The program that sums what an instrumented build has counted. `OTTERKEEPER_PROFDATA` names it
+/// The program that merges the profiles of an instrumented build. `OTTERKEEPER_PROFDATA` names it
 /// where rustup cannot fetch it.
 pub(crate) fn profdata() -> Option<PathBuf> {
     let named = std::env::var_os("OTTERKEEPER_PROFDATA").map(PathBuf::from);
@@ -203,7 +203,7 @@ pub(crate) fn profdata() -> Option<PathBuf> {
     })
 }
 
-/// The target that the installed compiler builds for by itself.
+/// The host target of the installed compiler.
 pub(crate) fn host() -> Result<String> {
     let output = Command::new("rustc").arg("-vV").output()?;
     let text = String::from_utf8_lossy(&output.stdout);
@@ -248,7 +248,7 @@ fn debian_fits() -> bool {
         })
 }
 
-/// The second number of a version of Rust; the first is 1.
+/// The minor number of a Rust version.
 fn minor(version: &str) -> Option<u32> {
     version.split('.').nth(1)?.parse().ok()
 }

@@ -1,4 +1,5 @@
-//! `cargo xtask web`: builds the page, then prints its size, measures, photographs or publishes it.
+//! `cargo xtask web`: builds the page, then prints its size, measures, takes screenshots of or
+//! publishes it.
 
 mod manual;
 mod publish;

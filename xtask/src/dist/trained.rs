@@ -23,7 +23,7 @@ pub(crate) fn build_server() -> Result<PathBuf> {
         );
         return server::release();
     };
-    // It is needed after minutes of work.
+    // Check now, because the tool is only needed after minutes of building.
     ensure!(
         profdata.is_file(),
         "OTTERKEEPER_PROFDATA is set to {}, which is not a file",

@@ -1,4 +1,4 @@
-//! A Debian system in a folder, of which tests boot copies.
+//! A Debian root file system, of which tests boot copies.
 
 use core::time::Duration;
 use std::fs;

@@ -12,7 +12,7 @@ use super::{browser, can_apt, debian, find, has};
 use crate::screen::say;
 use crate::step::stopped;
 
-/// Something that a command needs.
+/// A system dependency of a command.
 #[derive(Clone, Copy)]
 pub(crate) struct Need {
     pub(crate) name: &'static str,
@@ -29,7 +29,7 @@ impl PartialEq for Need {
 
 #[cfg(test)]
 impl Need {
-    /// A need that no package meets.
+    /// A need without any package, for tests.
     pub(crate) const fn fake(name: &'static str, is_met: fn() -> bool) -> Self {
         Self {
             name,
@@ -159,7 +159,7 @@ pub(crate) const TIMEOUT: Need = Need {
     packages: ["coreutils"; 3],
 };
 
-/// The tests that need them run only on Linux.
+/// The tests that need util-linux run only on Linux.
 pub(crate) const UTIL_LINUX: Need = Need {
     name: "flock and setsid",
     is_met: || !cfg!(target_os = "linux") || has("flock") && has("setsid"),
@@ -277,7 +277,7 @@ pub(crate) fn unmet(needs: &[Need]) -> Vec<Need> {
         .collect()
 }
 
-/// Makes sure that `cargo VERB` exists, which is rustup's `component`.
+/// Makes sure that the cargo subcommand exists, which rustup's `component` provides.
 pub(crate) fn require_component(component: &str, subcommand: &str) -> Result<()> {
     if output("cargo", &[subcommand, "--version"]).is_none()
         && output("rustup", &["component", "add", component]).is_none()
@@ -298,7 +298,7 @@ fn advice(missing: &[Need], manager: Option<Manager>) -> String {
     format!("these are missing:\n{names}Install them with{remedy}")
 }
 
-/// What a program prints, if it exists and succeeds.
+/// The output of a program, if it exists and succeeds.
 fn output(program: impl AsRef<OsStr>, arguments: &[&str]) -> Option<String> {
     let output = Command::new(program).args(arguments).output().ok()?;
     output

@@ -1,4 +1,5 @@
-//! What steps share. Each is built once, by whoever asks first; the others wait for it.
+//! Builds that steps share. Each is built once, by the first step that needs it; the others wait
+//! for it.
 
 use core::fmt;
 use std::path::{Path, PathBuf};
@@ -140,7 +141,7 @@ pub(crate) fn nemesis_environment() -> Result<Environment> {
 }
 
 fn digest() -> Result<PathBuf> {
-    // Together with the draft page, it reuses the core that was compiled for that.
+    // Building it together with the draft page reuses the core that was compiled for that.
     let package = [&page::DRAFT[..], &["-p=otterkeeper-digest"]].concat();
     Toolchain::find(toolchain::PAGE)?
         .build(

@@ -20,7 +20,7 @@ pub(super) fn render(report: &Report, server: &Path) -> Result<()> {
 
 /// Rolls out each kind of change under a real control plane.
 pub(super) fn roll_out(report: &Report, builds: &Builds) -> Result<()> {
-    // First, because the release is built into the same file as the server.
+    // Build the last release first, because it is built into the same file as the server.
     let release = builds.last_release()?;
     let step = pytest(
         "rollouts in Kubernetes",

@@ -175,7 +175,7 @@ fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {
     let untracked = git(&["ls-files", "--others", "--exclude-standard"])?;
     let files = added.output.lines().chain(untracked.output.lines());
     let files: Vec<&str> = files.filter(|file| !old.contains(file)).collect();
-    // Without arguments a linter would take all files.
+    // Without arguments a linter would check all files.
     if !files.is_empty() {
         linter.args(&files).run()?;
     }

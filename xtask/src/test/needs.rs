@@ -72,7 +72,7 @@ impl Missing {
         }
     }
 
-    /// Enters one failure for each thing.
+    /// Records one failure for each missing dependency.
     pub(super) fn fail(&self, report: &Report) {
         for line in self.failures() {
             report.prepare::<()>(Err(anyhow!(line)));

@@ -19,7 +19,7 @@ const SHOWN: [&str; 2] = ["* ", "skipped: "];
 /// How many of the slowest tests and steps a run ends with.
 const SLOWEST: usize = 10;
 
-/// If a test is entered more than once, the later variant takes precedence.
+/// If a test is recorded more than once, the later variant takes precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
     /// Not run.
@@ -97,7 +97,7 @@ impl Report {
         fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))
     }
 
-    /// Enters a test as skipped, unless it runs.
+    /// Records a test as skipped until it runs.
     pub(super) fn not_run_yet(&self, name: &str) {
         self.enter(name, Verdict::Skipped);
     }
@@ -110,7 +110,7 @@ impl Report {
         }
     }
 
-    /// Takes the result of a build or an installation. It is not a test, so it counts only if it
+    /// Records the result of a build or an installation. It is not a test, so it counts only if it
     /// failed.
     pub(super) fn prepare<T>(&self, result: Result<T>) -> Option<T> {
         let fail = |error: &anyhow::Error| {

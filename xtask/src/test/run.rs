@@ -1,4 +1,4 @@
-//! What a step works with while it runs.
+//! The context of a running step.
 
 use core::cell::Cell;
 use core::ops::Range;

@@ -50,7 +50,7 @@ pub(crate) struct Runner {
 }
 
 impl Runner {
-    /// Compiles the tests, and enters each in the report as skipped until it runs.
+    /// Compiles the tests, and records each in the report as skipped until it runs.
     pub(crate) fn build(report: &Report) -> Result<Self> {
         let nextest = install::nextest()?;
         let build = |what| {
@@ -129,7 +129,8 @@ impl Runner {
             .args(&["--binaries-metadata".into(), crate::target(BINARIES)])
     }
 
-    /// It compiles first, so only nextest's limit for each test applies.
+    /// A nextest call that compiles first. It has no time limit, so only nextest's per-test limit
+    /// applies.
     fn nextest_with_cargo(&self, what: &str, subcommand: &str) -> Step {
         self.command(what, subcommand)
             .unlimited()
@@ -146,7 +147,7 @@ impl Runner {
 
 fn run_with_profile(report: &Report, step: Step, profile: &str) {
     let results = crate::target(&format!("nextest/{profile}/junit.xml"));
-    // There is one only if nextest was run by hand.
+    // The file exists only if nextest was run by hand.
     let _ = fs::remove_file(&results);
     report.tests(step.args(&["--profile", profile]), |_| {
         junit::take(&results)

@@ -74,8 +74,7 @@ fn commit() -> Option<String> {
     String::from_utf8(output.stdout).ok()
 }
 
-/// The first of the seeds that belong to a commit: each commit tries new ones, and a rerun the
-/// same.
+/// The first seed of a commit. Each commit tries new seeds, and a rerun tries the same ones.
 fn first_seed(commit: &str) -> u64 {
     let digits = commit.get(..8).unwrap_or_default();
     u64::from_str_radix(digits, 16).unwrap_or(1) * SEEDS_PER_COMMIT

@@ -31,7 +31,8 @@ pub(super) fn rollout(run: &Run) -> Result<()> {
     )
 }
 
-/// The npm package's tests run the JavaScript of that manual.
+/// Runs the programs of the last release's manual. Its JavaScript is left to the npm package's
+/// tests.
 pub(super) fn programs(run: &Run) -> Result<()> {
     let environment = vec![
         (
@@ -71,7 +72,7 @@ pub(super) fn packages(run: &Run) -> Result<()> {
     run_with(run, filters::PACKAGES, environment)
 }
 
-/// ZooKeeper and Otterkeeper get the same requests.
+/// Sends the same requests to ZooKeeper and to Otterkeeper.
 pub(super) fn against_zookeeper(run: &Run) -> Result<()> {
     let server = release_server(run)?;
     let others = versus::other_zookeepers()?.into_iter();
@@ -86,10 +87,10 @@ pub(super) fn against_zookeeper(run: &Run) -> Result<()> {
     })
 }
 
-/// Without Java, the same tests use what it was recorded to do.
+/// Runs the swap tests against a real ZooKeeper. Without Java, the same tests use recordings of it.
 pub(super) fn swap(run: &Run) -> Result<()> {
     let zookeeper = versus::zookeeper()?;
-    // The table finds 3.4.14 beside the newest version.
+    // The tests look for ZooKeeper 3.4.14 next to the newest version.
     versus::other_zookeepers()?;
     run_with(
         run,

@@ -27,7 +27,7 @@ pub(super) struct TestStep {
     pub(super) run: fn(&Run) -> Result<()>,
 }
 
-/// The lanes run side by side.
+/// A queue of steps. Different lanes run in parallel.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lane {
     Foreground,
@@ -158,7 +158,7 @@ pub(super) const SEEDS: &str = "seeds";
 pub(super) const MUTANTS: &str = "mutants";
 
 const BROWSER: Requirement = Programs(&[NODE, CHROMIUM, KOREAN_FONT]);
-/// What tests use to reach real servers as their users do.
+/// The programs with which tests connect to real servers, as users do.
 const CLIENTS: Requirement = Programs(&[PYTHON, OPENSSL, CURL, TIMEOUT, UTIL_LINUX]);
 const OTHER_SERVICES: Requirement = Programs(&[KERBEROS, PROMETHEUS, FAKETIME, BUBBLEWRAP]);
 

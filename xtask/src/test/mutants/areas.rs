@@ -7,7 +7,7 @@ pub(super) struct Area {
     pub(super) name: &'static str,
     /// Files, each followed by the names of functions if the others do not belong to the area.
     code: &'static [&'static str],
-    /// Parts of the names of the tests. Each survivor costs the time of them all.
+    /// Substrings of the names of the tests to run. A surviving mutant has to run all of them.
     pub(super) tests: &'static [&'static str],
 }
 

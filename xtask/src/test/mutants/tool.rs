@@ -70,7 +70,7 @@ impl Tool {
         Ok(mutants)
     }
 
-    /// Tests mutants that share a file and an area. Running out of time is no error.
+    /// Tests mutants that share a file and an area. Running out of time is not an error.
     pub(super) fn test(&self, shard: &[&Mutant], limit: Duration) -> Result<()> {
         let Mutant { file, area, .. } = shard.first().context("the shard is empty")?;
         let only = |mutant: &&Mutant| format!("--re=^{}$", regex_lite::escape(&mutant.name));
