@@ -2,7 +2,7 @@
 //! member's role, its indexes and its own notes changed. A record has no payload, no credential and
 //! no entropy.
 //!
-//! [`wire`] has the bytes of records and of the file that holds those of several members.
+//! [`wire`] encodes the records, and the file that holds the records of several members.
 
 #[doc(hidden)]
 pub mod collection;
@@ -38,21 +38,21 @@ pub enum What {
     Received {
         /// The sender.
         from: NodeId,
-        /// The message without what it carries.
+        /// The message without its payload.
         header: Header,
     },
-    /// A message left.
+    /// A message was sent.
     Sent {
         /// The receiver.
         to: NodeId,
-        /// The message without what it carries.
+        /// The message without its payload.
         header: Header,
     },
     /// A message was dropped at its sender, because there was no link or no room in its queue.
     Dropped {
         /// The receiver.
         to: NodeId,
-        /// The message without what it carries.
+        /// The message without its payload.
         header: Header,
     },
     /// Messages to a peer may have been lost, because a connection broke or refused one.
@@ -60,7 +60,7 @@ pub enum What {
         /// The peer.
         peer: NodeId,
     },
-    /// The standing after a step that changed it.
+    /// The member's status after a step that changed it.
     Status(MemberStatus),
     /// The indexes after a step that changed them.
     Progress(Progress),
@@ -97,7 +97,8 @@ pub const fn is_rare(note: &Note) -> bool {
     )
 }
 
-/// The kind of a message between members. Their order belongs to the format of recordings.
+/// The kind of a message between members. The order of the variants is part of the recording
+/// format.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum Kind {
@@ -163,7 +164,7 @@ impl Kind {
     ];
 }
 
-/// A message between members without what it carries. A field that the kind does not have is 0.
+/// A message between members without its payload. A field that the kind does not have is 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Header {
     /// The kind.
@@ -174,8 +175,7 @@ pub struct Header {
     pub term: Term,
     /// The entry that the message names: `last`, `prev` or `hint`.
     pub entry: LogId,
-    /// The index that the message names beside it: `commit`, `matched`, `prev` of a rejection, or
-    /// `index`.
+    /// The message's other index: `commit`, `matched`, `prev` of a rejection, or `index`.
     pub index: Index,
     /// The number that the message names: `round`, `number`, `at`, or the digest of a state.
     pub number: u64,
@@ -301,7 +301,7 @@ impl Header {
         }
     }
 
-    /// Whether the message belongs to an election, or to a follower whose log does not fit.
+    /// Whether the message belongs to an election, or to a follower whose log does not match.
     #[must_use]
     pub const fn is_rare(&self) -> bool {
         matches!(
@@ -425,7 +425,7 @@ const fn command_bytes(entry: &Entry) -> u64 {
     }
 }
 
-/// The entry at this place after `prev`, without its command.
+/// The entry at this offset after `prev`, without its command.
 #[doc(hidden)]
 pub const fn empty(term: Term, prev: LogId, at: u64) -> Entry {
     Entry {
@@ -438,7 +438,7 @@ pub const fn empty(term: Term, prev: LogId, at: u64) -> Entry {
     }
 }
 
-/// What a member is in its cluster. It changes in elections, and with each snapshot.
+/// A member's role and state in its cluster. It changes in elections, and with each snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MemberStatus {
     /// The role.
@@ -458,7 +458,7 @@ pub struct MemberStatus {
 }
 
 impl MemberStatus {
-    /// The standing of a node.
+    /// The status of a node.
     #[must_use]
     #[inline]
     pub fn of(node: View<'_>) -> Self {
@@ -474,7 +474,7 @@ impl MemberStatus {
     }
 }
 
-/// How far a member has come.
+/// A member's log indexes.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Progress {
     /// The last entry.
@@ -501,7 +501,7 @@ impl Progress {
     }
 }
 
-/// What a recording says of its member beside the records.
+/// The metadata of one member's recording.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Recorder {
     /// The member.
@@ -524,7 +524,7 @@ pub struct Recorder {
 /// another, and those of the state and the log at the end, if they were asked for.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Piece {
-    /// The pieces of a member begin.
+    /// Starts the pieces of a member.
     Recorder(Recorder),
     /// Records of elections and faults, which were kept longest.
     Rare(Bytes),
@@ -536,7 +536,7 @@ pub enum Piece {
     Part(Bytes),
     /// Committed entries of the log, which follow the snapshot or are the first of all.
     Entries(Vec<Entry>),
-    /// The pieces of one answer end. Without it, a file is incomplete.
+    /// Ends the pieces of one response. A file without it is incomplete.
     End,
 }
 

@@ -44,37 +44,37 @@ pub const UNSENT_BYTES: usize = 64 << 20;
 /// so that heartbeats go out between them. Each costs about 10 µs.
 pub const WAKE_PORTION: usize = 512;
 
-/// The limits around a node in bytes, all derived from its settings.
+/// The byte limits of a node's flow control, all derived from its settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Large requests and replies that all connections may handle between two steps. A longer reply
-    /// is deferred.
+    /// The bytes of large requests and replies that all connections may handle between two steps. A
+    /// longer reply is deferred.
     pub step: usize,
     /// Requests and replies count as large from this size on. The limit on their number covers
     /// smaller ones.
     pub large: usize,
-    /// The longest request of which the peers get no warning.
+    /// The longest request that does not trigger a warning to the peers.
     pub short: usize,
     /// The longest request until a client has logged in, if it must. A Kerberos token fits.
     pub before_login: usize,
-    /// Requests of one connection without a reply, and their expected replies.
+    /// The bytes of one connection's unanswered requests and their expected replies.
     pub unanswered: usize,
-    /// Output that a client has not taken, from which its requests wait.
+    /// The amount of unsent output at which the server stops reading a client's requests.
     pub backlog: usize,
-    /// Output that a client has not taken, from which its connection is closed.
+    /// The amount of unsent output at which a client's connection is closed.
     pub unsent: usize,
-    /// What all clients together may hold of replies, of events and of requests, if a memory budget
-    /// limits it.
+    /// The total memory for all clients' replies, for their events and for their requests, if a
+    /// memory budget limits it.
     pub allowance: Option<usize>,
     /// The bytes that the slowest link carries in 200 ms. One that carries less is not full.
     pub least_link: usize,
-    /// Output that a client has taken, and that may stay in its buffer.
+    /// How much already sent output may stay in a connection's buffer.
     pub stale: usize,
     /// What a socket is sure to buffer in each direction.
     pub socket: usize,
-    /// Heartbeats, votes and signals that wait for one peer.
+    /// The bytes of heartbeats, votes and signals that may be queued for one peer.
     pub control_queue: usize,
-    /// Entries, forwarded commands and snapshot parts that wait for one peer.
+    /// The bytes of entries, forwarded commands and snapshot parts that may be queued for one peer.
     pub bulk_queue: usize,
     flaw: Option<Flaw>,
 }
@@ -90,7 +90,8 @@ impl Limits {
             large: append / 256,
             short: SHORT_REQUEST_BYTES as usize,
             before_login: append / 8,
-            // Both together stay below `unsent`, so that asking for much gets no client cut off.
+            // Requests and replies together stay below `unsent`, so that large reads alone never
+            // disconnect a client.
             unanswered: (inflight / 2).min(unsent / 2).max(1),
             backlog: append.min(unsent / 4).max(1),
             unsent,
@@ -99,7 +100,7 @@ impl Limits {
             stale: append / 16,
             socket: append / 16,
             control_queue: append,
-            // Several windows, so that only the queue of a peer that takes nothing fills up.
+            // Several windows, so that only the queue of a peer that reads nothing fills up.
             bulk_queue: inflight.saturating_mul(4),
             flaw: None,
         }
@@ -131,8 +132,8 @@ impl Limits {
         flaw.is(self.flaw)
     }
 
-    /// The bytes that may wait for each of this many peers, beside the longest message. They divide
-    /// an eighth of the buffers' share, which no client can use.
+    /// The bytes that may be queued for each of this many peers, in addition to the longest
+    /// message. The peers split an eighth of the buffers' share, which clients cannot use.
     #[must_use]
     pub fn queue_share(&self, peers: usize) -> usize {
         // What may be in flight. A smaller queue would drop messages to a healthy peer.
@@ -177,7 +178,7 @@ mod tests {
             let mut config = NodeConfig::new(NodeId(1), Vec::new());
             config.request_bytes = request_bytes;
             let config = config.for_server();
-            // The longest request fits beside the large writes that are under way.
+            // The longest request fits in addition to the large writes in flight.
             assert!(config.pending_bytes / 4 + u64::from(request_bytes) < config.pending_bytes);
             for unsent in [100, 100_000, UNSENT_BYTES, u32::MAX as usize] {
                 let limits = Limits::new(&config, unsent);

@@ -83,7 +83,7 @@ pub struct Lifecycle {
     settings: Settings,
     intent: Intent,
     record: Record,
-    /// The IDs for a new replica and a new cluster. A run needs at most one of each.
+    /// Pre-drawn IDs for a new replica and a new cluster. A run needs at most one of each.
     spare_replica: Uid,
     spare_cluster: Uid,
     started: Time,
@@ -93,7 +93,8 @@ pub struct Lifecycle {
     /// Whether this process has been ready for clients.
     has_been_ready: bool,
     asking: Asking,
-    /// Whether it started at another address than the configuration had for it, once that is known.
+    /// Whether the server started at an address other than its configured one; `None` until that is
+    /// known.
     has_moved: Option<bool>,
     twins: BTreeMap<NodeId, Twin>,
     contacts: Contacts,
@@ -156,7 +157,7 @@ pub enum Output {
     },
     /// Create the node, with [`Lifecycle::founding_members`].
     Boot,
-    /// Pass this to the node, before any later message from a peer.
+    /// Pass this input to the node, before any later message from a peer.
     Tell(NodeInput),
     /// Ask the node for this change. A failure needs no report, because it is proposed again.
     Propose(Reconfigure),
@@ -178,7 +179,7 @@ pub enum Output {
 }
 
 impl Lifecycle {
-    /// Takes one input. `node` is absent until [`Input::Booted`].
+    /// Handles one input. `node` is absent until [`Input::Booted`].
     pub fn handle(&mut self, now: Time, input: Input, node: Option<View<'_>>) {
         if self.has_stopped {
             return;

@@ -19,17 +19,16 @@ pub use text::{Reader, is_named, named, named_with_election_port, parse, shown};
 /// A member of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Member {
-    /// The member's number.
+    /// The member's ID.
     pub id: NodeId,
-    /// The random number of the member's data directory. A member may come back with its number and
-    /// another data directory, but then it is another replica.
+    /// The replica ID: the random ID of the member's data directory. A member may return with the
+    /// same ID and another data directory, but then it is another replica.
     // See docs/design-rules.md#identity.
     pub replica: ReplicaId,
     /// The address for other members. Only drivers read it; empty if they need none.
     pub address: String,
-    /// The address for clients of ZooKeeper's protocol, as HOST:PORT, or what [`named`] makes of
-    /// one that an operator has named for them. Clients find it in `/zookeeper/config`; empty if it
-    /// is unknown.
+    /// The address for ZooKeeper clients: HOST:PORT, or the result of [`named`] for an address that
+    /// an operator has set. Clients find it in `/zookeeper/config`; empty if it is unknown.
     pub clients: String,
     /// The member's role.
     pub role: MemberRole,
@@ -74,9 +73,8 @@ impl MemberRole {
     }
 }
 
-/// The members of a cluster, in ascending order of their distinct numbers. Clones share the
-/// members, because the simulator clones whole nodes and each node compares configurations in every
-/// step.
+/// The members of a cluster, in ascending order of their distinct IDs. Clones share the members,
+/// because the simulator clones whole nodes and each node compares configurations in every step.
 #[derive(Clone, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Configuration {
     members: Arc<[Member]>,
@@ -90,7 +88,7 @@ impl PartialEq for Configuration {
 }
 
 impl Configuration {
-    /// A configuration of these members. Of two members with the same number the first counts.
+    /// A configuration of these members. If two have the same ID, the first one wins.
     #[must_use]
     pub fn new(mut members: Vec<Member>) -> Self {
         members.sort_by_key(|member| member.id);
@@ -114,7 +112,7 @@ impl Configuration {
         Self::new(ids.into_iter().map(member).collect())
     }
 
-    /// Whether the members are in ascending order of distinct numbers, and each set has a voter.
+    /// Whether the members are in ascending order of distinct IDs, and each set has a voter.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let ascend = |pair: &[Member]| pair[0].id < pair[1].id;
@@ -129,7 +127,7 @@ impl Configuration {
         &self.members
     }
 
-    /// The member with this number.
+    /// The member with this ID.
     #[must_use]
     pub fn member(&self, id: NodeId) -> Option<&Member> {
         let place = self.members.binary_search_by_key(&id, |member| member.id);
@@ -159,16 +157,16 @@ impl Configuration {
         self.with(|role| role == MemberRole::Learner)
     }
 
-    /// The next step from this configuration to `target`; `None` on arrival. Neither may be joint.
-    /// First the new members become learners. When they have caught up, a joint phase changes the
-    /// voters. Then the rest changes.
+    /// The next step from this configuration to `target`; `None` if they are equal. Neither may be
+    /// joint. First the new members become learners. When they have caught up, a joint phase
+    /// changes the voters. Then the rest changes.
     #[must_use]
     pub fn towards(&self, target: &Self) -> Option<Step> {
         if self == target {
             return None;
         }
         let known = |member: &Member| self.has_replica(member);
-        // A number that comes back with another replica leaves first.
+        // A member ID that returns with another replica is removed first.
         let replaced = |member: &&Member| {
             target
                 .member(member.id)
@@ -209,7 +207,7 @@ impl Configuration {
         for member in joining {
             let known = self.member(member.id);
             let mut next = member.clone();
-            // A member that is known keeps what the change leaves out.
+            // An existing member keeps the fields that the change omits.
             if let Some(known) = known {
                 if next.replica == ReplicaId(0) {
                     next.replica = known.replica;
@@ -254,13 +252,13 @@ impl Configuration {
             .is_some_and(|own| own.replica == member.replica)
     }
 
-    /// Whether this configuration is as the change wants it.
+    /// Whether this configuration already satisfies the change.
     pub(crate) fn meets(&self, change: &Change) -> bool {
         self.changed(change).is_ok_and(|changed| changed == *self)
     }
 
     /// The text of `/zookeeper/config` as the znode holds it: a line for each member, then the
-    /// version. Clients get what [`shown`] makes of it.
+    /// version. Clients get the result of [`shown`].
     #[must_use]
     pub fn text(&self, version: Index) -> String {
         let mut text = String::new();
@@ -348,10 +346,10 @@ impl Configuration {
     }
 }
 
-/// Limit of an address in bytes.
+/// The maximum length of an address in bytes.
 const MAX_ADDRESS: usize = 255;
 
-/// A requested change of the members.
+/// A requested membership change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Change {
     /// Some members leave, and others join or get another role. A known member keeps its replica id
@@ -359,7 +357,7 @@ pub enum Change {
     Incremental {
         /// The new or changed members, as voters or learners.
         joining: Vec<Member>,
-        /// The numbers of the leaving members. Unknown numbers are ignored.
+        /// The IDs of the leaving members. Unknown IDs are ignored.
         leaving: Vec<NodeId>,
     },
     /// The members are replaced by these.
@@ -437,7 +435,7 @@ mod tests {
     }
 
     /// From any configuration to any other: each change of voters is joint, each new voter was a
-    /// learner before, and no number belongs to two replicas at once.
+    /// learner before, and no ID belongs to two replicas at once.
     #[test]
     fn any_set_leads_to_any_set() {
         let mut rng = Rng::new(4);

@@ -108,7 +108,7 @@ pub struct Node {
     consistency_check: ConsistencyCheck,
     /// Becomes the secret of session passwords if this node is the first leader.
     secret: [u8; 32],
-    /// Kept for their memory. All are empty between steps.
+    /// Reused buffers, all empty between steps.
     effects: Vec<Effect>,
     changes: Vec<Change>,
     spare_path: String,
@@ -116,7 +116,7 @@ pub struct Node {
     applies_later: bool,
     /// The last entry that this member has announced as slow to apply.
     announced: Index,
-    /// Whether a test has called [`Node::corrupt`], so that a wrong digest is no bug.
+    /// Whether a test has called [`Node::corrupt`], so that a wrong digest is not a bug.
     is_sabotaged: bool,
 }
 
@@ -268,13 +268,13 @@ impl Node {
         Ok(())
     }
 
-    /// Packs a part of the tree more tightly, with no other effect. Returns where to continue.
+    /// Compacts a part of the tree's memory, with no other effect. Returns where to continue.
     #[doc(hidden)]
     pub fn repack(&mut self, cursor: RepackCursor) -> Option<RepackCursor> {
         self.replica.machine.tree.repack(cursor)
     }
 
-    /// Changes a znode's data behind the digest's back, as bad memory would.
+    /// Changes a znode's data without updating the digest, as bad memory would.
     #[doc(hidden)]
     pub fn corrupt(&mut self, path: &str) {
         self.is_sabotaged = true;
@@ -346,7 +346,8 @@ impl Node {
 
     fn receive_input(&mut self, input: NodeInput, effects: &mut Vec<Effect>) {
         self.take(input, effects);
-        // The next input may depend on them, as a snapshot's part does on its offer.
+        // Carry the effects out now: the next input may depend on them, as a snapshot part does on
+        // its offer.
         self.carry_out(effects);
     }
 
@@ -465,9 +466,9 @@ impl Node {
             .min(self.expiry.deadline(replica))
     }
 
-    /// Answers a request beside a step, if it changes nothing and no earlier one of its connection
-    /// waits. The driver asks this for every request, after `handle` has got all earlier ones of
-    /// the connection.
+    /// Answers a request between steps, if it changes nothing and no earlier one of its connection
+    /// waits. The driver asks this for every request, after `handle` has received all earlier ones
+    /// of the connection.
     ///
     /// `now` must be recent: a process that was suspended may have lost the session's lease.
     #[must_use]
@@ -543,7 +544,7 @@ impl Node {
         state
     }
 
-    /// Carries out what Raft wants done.
+    /// Executes the effects that Raft has produced.
     fn carry_out(&mut self, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         for effect in effects.drain(..) {
@@ -619,8 +620,8 @@ impl Node {
 
     fn begin_leadership(&mut self) {
         let replica = &mut self.replica;
-        // Every session gets its full timeout, so that none expires because of an election. Marks
-        // shorten it once the entries of earlier leaders are applied.
+        // Every session gets its full timeout, so that none expires because of an election. Silence
+        // marks shorten it once the entries of earlier leaders are applied.
         if !replica
             .config
             .has_planted_bug(Flaw::DeadlinesOutliveLeadership)
@@ -640,7 +641,7 @@ impl Node {
         }
     }
 
-    /// Time in which this process stood still does not count against sessions.
+    /// Extends the sessions' deadlines by any time for which this process was paused.
     fn forgive_lateness(&mut self, now: Time) {
         if self.replica.leads.is_none() {
             return;

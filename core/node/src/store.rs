@@ -111,7 +111,7 @@ impl MemoryStore {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum StoreError {
-    /// An entry does not join the log.
+    /// An entry is not contiguous with the log.
     GapInLog,
     /// A snapshot part does not follow the previous one.
     PartOutOfOrder,

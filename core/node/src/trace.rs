@@ -1,8 +1,8 @@
-//! Recorded runs. A trace holds the calls that each node got: its boots, and each `handle` with the
-//! time and the inputs.
+//! Recorded runs. A trace holds the calls that each node received: its boots, and each `handle`
+//! with the time and the inputs.
 //!
 //! Outputs are computed again on replay. A message is an input of its receiver, so the calls of one
-//! node replay alone. Digests along the way show where a replay diverges.
+//! node can be replayed on their own. Digests along the way show where a replay diverges.
 
 pub mod wire;
 
@@ -38,7 +38,7 @@ impl FromIterator<TraceStep> for CallTrace {
 pub enum TraceStep {
     /// The node booted. If it was running before, the earlier process had ended.
     Boot {
-        /// The node's settings, which include its number.
+        /// The node's settings, which include its ID.
         config: Box<NodeConfig>,
         /// The state on the node's disk.
         boot: Boot,
@@ -49,7 +49,7 @@ pub enum TraceStep {
     },
     /// The node's `handle` was called.
     Call {
-        /// The number of the node.
+        /// The ID of the node.
         node: NodeId,
         /// The time of the call.
         now: Time,

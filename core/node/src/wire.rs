@@ -1,4 +1,4 @@
-//! Bytes of messages, commands, log records, snapshots and client frames.
+//! The encodings of messages, commands, log records, snapshots and client frames.
 //!
 //! Every decoder is total: any input gives a value or an error, never a panic, and never an
 //! allocation larger than the input allows.

@@ -1,44 +1,44 @@
-//! When the commands that wait at a node leave together. A batch counts commands and
-//! never holds one, so it decides nothing but the moment.
+//! Decides when a node sends its pending commands as one batch. It only counts commands and never
+//! stores them, so it affects nothing but timing.
 // See docs/design-rules.md#batches.
 
 use super::time::{Span, Time};
 
-/// Fewer commands at once never wait: they would save too little.
+/// A batch of fewer commands never waits, because that would save too little.
 const FEW: u64 = 4;
-/// More commands at once never wait: their syncs cost little beside them, and the members work on
-/// them side by side.
+/// A batch of more commands never waits: its sync is cheap relative to the commands, and the
+/// members work on them in parallel.
 const MANY: u64 = 256;
-/// Late batches in a row after which the pause grows no more. It doubles with each.
+/// The number of consecutive late batches after which `pause` stops doubling.
 const MOST_LATE: u32 = 11;
 
-/// The next batch, and what the earlier ones say about its size.
+/// The next batch, and its expected size based on earlier batches.
 #[derive(Clone, Debug)]
 pub(crate) struct Batch {
-    /// The most commands that were waiting or under way at once since the last batch left. Their
+    /// The peak number of commands waiting or in flight since the last batch was sent. Their
     /// clients will probably write again.
     expected: u64,
-    /// Since when the oldest command waits.
+    /// When the oldest waiting command arrived.
     since: Option<Time>,
-    /// When the commands leave although others are expected.
+    /// When the batch is sent even if more commands are expected.
     due: Time,
     last: Last,
-    /// Rises with each batch that waited in vain, and falls with each that was as expected.
+    /// Incremented when a batch waited in vain, and decremented when one had the expected size.
     late: u32,
-    /// How many more batches leave without waiting.
+    /// How many more batches are sent without waiting.
     pause: u32,
 }
 
-/// The batch that left last.
+/// The most recently sent batch.
 #[derive(Clone, Debug)]
 struct Last {
     commands: u64,
     left: Time,
-    /// When it ceased to be under way.
+    /// When it completed.
     done: Option<Time>,
 }
 
-/// The commands of a node that are not done.
+/// A node's unfinished commands.
 #[derive(Clone, Copy)]
 pub(crate) struct Load {
     pub(crate) waiting: u64,
@@ -74,8 +74,8 @@ impl Batch {
         self.due
     }
 
-    /// Whether the waiting commands leave in this step. Each step must ask. No command waits for
-    /// longer than `limit`.
+    /// Whether to send the waiting commands in this step. Must be called in every step. No command
+    /// waits for longer than `limit`.
     pub(crate) fn leaves(&mut self, load: Load, limit: Span, now: Time) -> bool {
         if load.under_way == 0 {
             self.last.done.get_or_insert(now);
@@ -107,8 +107,8 @@ impl Batch {
         true
     }
 
-    /// Until when waiting pays: for one and a half times as long as the last batch took. Clients
-    /// that need longer are faster in several batches.
+    /// The deadline for waiting: 1.5 times the duration of the last batch. Clients that take longer
+    /// are served faster by several batches.
     fn wait_until(&self, since: Time) -> Time {
         match self.last.done {
             Some(done) => since.max(done) + Span(done.since(self.last.left).times(3).0 / 2),
@@ -116,7 +116,7 @@ impl Batch {
         }
     }
 
-    /// Whether the commands wait for more. If not, notes how the wait ended.
+    /// Whether to wait for more commands. If not, records the outcome of the wait.
     fn waits(&mut self, waiting: u64, is_due: bool) -> bool {
         if 0 < self.pause {
             self.pause -= 1;

@@ -1,6 +1,6 @@
-//! A copy-on-write queue for long logs that many clones share. Its elements lie in groups behind
-//! shared pointers: a clone copies one pointer for every `GROUP` elements, and a change copies the
-//! pointers of one group.
+//! A copy-on-write queue for long logs that many clones share. Its elements are stored in groups
+//! behind shared pointers: a clone copies one pointer for every `GROUP` elements, and a change
+//! copies the pointers of one group.
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;

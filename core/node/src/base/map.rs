@@ -1,8 +1,8 @@
 //! A persistent ordered map: a B+-tree of shared pages, copied on write. A clone costs one
 //! reference count, and two versions share every page that neither has changed.
 //!
-//! The keys lie behind pointers, so a binary search would miss the cache at each step. Instead,
-//! each page has an index with which a search reads a single key.
+//! The keys are stored behind pointers, so a binary search would miss the cache at each step.
+//! Instead, each page has an index with which a search reads a single key.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -18,18 +18,18 @@ mod batch;
 mod page;
 mod trie;
 
-/// Items of a full page.
+/// The number of items in a full page.
 const PAGE: usize = 64;
-/// A page with fewer items joins a neighbour, if both fit into one page.
+/// A page with fewer items is merged with a neighbour, if both fit into one page.
 const SPARSE: usize = PAGE / 4;
-/// Two pages join if they have at most this many items together, so that the next insert does not
-/// split the page again.
+/// Two pages are merged if they have at most this many items together, so that the next insert does
+/// not split the page again.
 const JOINED: usize = PAGE / 4 * 3;
 /// The vectors of a page grow by this many items: pages are many and often full, so spare room
 /// would add up.
 const GROWTH: usize = 8;
-/// More levels of pages than any map has: sparse neighbours join, so that each level has a tenth of
-/// the pages below it or fewer.
+/// An upper bound on the tree's height. Sparse neighbours are merged, so each level has at most a
+/// tenth as many pages as the level below.
 const HEIGHT: u32 = 10;
 /// The bits of a slot in a page.
 const SLOT_BITS: u32 = PAGE.ilog2();
@@ -123,8 +123,8 @@ struct Least {
     rest: Arc<[u8]>,
 }
 
-/// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It
-/// holds the slot in the page of each level, the root's in the lowest bits.
+/// An item's location in a map, which saves a second search. Valid until the next insert or
+/// removal. It holds one slot per level, the root's in the lowest bits.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Position(pub(crate) u64);
 
@@ -171,13 +171,13 @@ impl<T: Item> Map<T> {
         }
     }
 
-    /// The item with this key, and its place.
+    /// The item with this key, and its position.
     pub(crate) fn find(&self, key: Key<'_>) -> Option<(Position, &T)> {
         self.last(key, Ordering::is_le)
             .filter(|(_, item)| item.key() == key)
     }
 
-    /// The last item whose key is `before` this one, and its place.
+    /// The last item whose key is `before` this one, and its position.
     #[inline]
     pub(crate) fn last(
         &self,
@@ -187,7 +187,7 @@ impl<T: Item> Map<T> {
         self.root.last(0, key, before)
     }
 
-    /// The item at a place. After an insert or a removal, that can be any item, or none.
+    /// The item at a position. After an insert or a removal, that can be any item, or none.
     pub(crate) fn at(&self, place: Position) -> Option<&T> {
         let mut node = &*self.root;
         for level in 0..HEIGHT {
@@ -199,7 +199,7 @@ impl<T: Item> Map<T> {
         None
     }
 
-    /// Changes the item at a place that a search has returned. The change must keep the key.
+    /// Changes the item at a position that a search has returned. The change must keep the key.
     pub(crate) fn update<R>(&mut self, place: Position, change: impl FnOnce(&mut T) -> R) -> R {
         update(&mut self.root, place, change).0
     }
@@ -323,7 +323,7 @@ impl<T: Item> Map<T> {
 }
 
 /// An abandoned version of a map, which drops its pages a few at a time. The version may own many
-/// pages, whose items lie all over the memory.
+/// pages, whose items are scattered in memory.
 #[derive(Clone)]
 pub(crate) struct Retired<T> {
     nodes: Vec<Arc<Node<T>>>,

@@ -1,7 +1,7 @@
-//! The common beginning of two keys. Neighbouring paths share most of their bytes, so eight are
+//! The common prefix of two keys. Neighbouring paths share most of their bytes, so eight are
 //! compared at once.
 
-/// How many bytes the two have in common at their beginning.
+/// The length of the common prefix, in bytes.
 #[inline]
 pub(crate) fn shared(a: &[u8], b: &[u8]) -> usize {
     let len = a.len().min(b.len());

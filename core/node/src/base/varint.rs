@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-/// The greatest length of a number of 64 bits.
+/// The maximum encoded length of a 64-bit number.
 pub(crate) const LONGEST: usize = 10;
 
 /// Appends a number.
@@ -38,7 +38,7 @@ pub(crate) fn write(mut number: u64, out: &mut [u8]) -> usize {
     len
 }
 
-/// Up to `N` bytes of numbers, one after the other, which need no memory of their own.
+/// An inline buffer for up to `N` bytes of varints, which avoids an allocation.
 pub(crate) struct Numbers<const N: usize> {
     bytes: [u8; N],
     len: usize,
@@ -73,7 +73,7 @@ impl<const N: usize> Numbers<N> {
 pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// The next number; `None` if the bytes end in it, or if it has more than 64 bits.
+    /// The next number; `None` if it is truncated, or if it has more than 64 bits.
     #[inline]
     pub(crate) fn number(&mut self) -> Option<u64> {
         // Most numbers are below 128.
@@ -92,7 +92,7 @@ impl<'a> Reader<'a> {
         for (at, &byte) in self.0.iter().enumerate().take(LONGEST) {
             number |= u64::from(byte & 0x7F) << (7 * at);
             if byte < 0x80 {
-                // Of the last byte, one bit is left.
+                // Only one bit of the tenth byte fits into 64 bits.
                 let fits = at < LONGEST - 1 || byte < 2;
                 self.0 = &self.0[at + 1..];
                 return fits.then_some(number);

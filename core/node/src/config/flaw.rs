@@ -1,12 +1,12 @@
-//! The catalogue of planted bugs: known mistakes of real systems, this one included, that a
-//! simulated node can be given, to prove that the invariants notice them.
+//! The catalogue of planted bugs: known bugs of real systems, this one included, that a simulated
+//! node can be given, to prove that the invariants notice them.
 
 use serde::{Deserialize, Serialize};
 
 /// Declares the bugs, each with its stable name.
 macro_rules! bugs {
     ($($(#[doc = $doc:literal])* $bug:ident = $name:literal,)*) => {
-        /// A known mistake that a simulated node can be given by `NodeConfig::planted`.
+        /// A known bug that a simulated node can be given by `NodeConfig::planted`.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
         #[doc(alias = "PlantedBug")]
         pub enum Flaw {
@@ -71,21 +71,21 @@ bugs! {
     ParentCopiedPerChild = "parent-copied-per-child",
     /// The leader's clean-up is limited in znodes, but not in bytes.
     CleanUpUnbounded = "clean-up-unbounded",
-    /// A follower fills all its room with large writes, and forwards them at once.
+    /// A follower fills its whole write buffer with large writes, and forwards them at once.
     NoWriteWindow = "no-write-window",
     /// A snapshot travels one part at a time, while the leader cuts the log after it.
     SnapshotPartPerRoundTrip = "snapshot-part-per-round-trip",
     /// A connection's window does not count the bytes that its requests ask for.
     RepliesNotCounted = "replies-not-counted",
-    /// A client that is taking bytes does not count as alive.
+    /// A client that is reading its output does not count as alive.
     BusyReaderExpires = "busy-reader-expires",
     /// All large replies that clients ask for are built in one step.
     NoTurns = "no-turns",
-    /// Output that a client has taken is freed only once it has taken everything.
+    /// Sent output is freed only once the client has read all of it.
     SentBytesKept = "sent-bytes-kept",
-    /// An empty server replaces the member with its number, although that member still answers.
+    /// An empty server replaces the member with its ID, although that member still answers.
     ReplacesLiveMember = "replaces-live-member",
-    /// An empty server joins by itself under a number that an operator has removed.
+    /// An empty server joins by itself under an ID that an operator has removed.
     RemovalForgotten = "removal-forgotten",
     /// An ack that waits for the disk is sent although its entry was truncated in the meantime.
     WithheldAckSurvivesTruncation = "withheld-ack-survives-truncation",
@@ -101,8 +101,8 @@ bugs! {
     CommitOldTerm = "commit-old-term",
     /// Votes are granted without comparing the logs (Raft paper, section 5.4.1).
     NoLogCheck = "no-log-check",
-    /// A write in flight is still taken for proof that entries are durable which were truncated
-    /// after it began (ClickHouse/ClickHouse#102629).
+    /// A write in flight still counts as proof of durability for entries that were truncated after
+    /// it started (ClickHouse/ClickHouse#102629).
     ClaimsNotLowered = "claims-not-lowered",
     /// A late, shorter append truncates entries that match the leader's log (openraft, commit
     /// 9540c904).
@@ -110,7 +110,7 @@ bugs! {
     /// A follower commits entries that it has not compared with its leader's log
     /// (atomix/copycat#265).
     CommitBeyondMatch = "commit-beyond-match",
-    /// Vote requests leave before the candidate's term and vote are durable.
+    /// Vote requests are sent before the candidate's term and vote are durable.
     VoteRequestBeforeSync = "vote-request-before-sync",
     /// A configuration takes effect only once it is committed (etcd-io/etcd#11284).
     ConfigurationAtCommit = "configuration-at-commit",
@@ -122,7 +122,7 @@ bugs! {
     LearnerCounts = "learner-counts",
     /// A learner is promoted before it has caught up (Raft dissertation, section 4.2.1).
     PromotedUnready = "promoted-unready",
-    /// A member with an empty data directory is accepted under its old number
+    /// A member with an empty data directory is accepted under its old ID
     /// (ClickHouse/ClickHouse#31150).
     ReplicaReused = "replica-reused",
     /// A leader that is being removed counts itself in quorums (etcd-io/raft#83).
@@ -135,7 +135,8 @@ bugs! {
     JointLeftEarly = "joint-left-early",
     /// A leader answers linearizable reads without confirming its leadership (hashicorp/raft#359).
     ReadUnconfirmed = "read-unconfirmed",
-    /// A new leader takes its commit index for the newest acknowledged write (etcd-io/etcd#7331).
+    /// A new leader assumes that its commit index covers the newest acknowledged write
+    /// (etcd-io/etcd#7331).
     ReadBeforeOwnTerm = "read-before-own-term",
     /// One replica skips committed commands (ClickHouse/ClickHouse#65198).
     ReplicaDiverges = "replica-diverges",
@@ -162,7 +163,7 @@ bugs! {
     VoteNotSynced = "vote-not-synced",
     /// Committed entries are applied before they are durable here (tikv/raft-rs#543).
     AppliesUnsynced = "applies-unsynced",
-    /// A restart takes the commit index for the applied index (ongardie/raftscope#12).
+    /// A restart mistakes the commit index for the applied index (ongardie/raftscope#12).
     AppliedFromCommit = "applied-from-commit",
     /// A node campaigns without a pre-vote (Raft dissertation, section 9.6).
     NoPreVote = "no-pre-vote",
@@ -200,7 +201,8 @@ bugs! {
     SnapshotOfNewestMembers = "snapshot-of-newest-members",
     /// A lost snapshot offer is not repeated (cockroachdb/cockroach#39034).
     SnapshotOfferedOnce = "snapshot-offered-once",
-    /// The log is cut when a snapshot begins, before that snapshot is durable (tikv/raft-rs#417).
+    /// The log is compacted when a snapshot starts, before that snapshot is durable
+    /// (tikv/raft-rs#417).
     LogCutBeforeSnapshot = "log-cut-before-snapshot",
     /// Client connections survive the installation of a snapshot, although their calls and watches
     /// are lost (willemt/raft#130).
@@ -237,7 +239,7 @@ bugs! {
     PersistentWatchesLost = "persistent-watches-lost",
     /// Any client may read access control lists (CVE-2019-0201, ZOOKEEPER-1392).
     ListsShownToAll = "lists-shown-to-all",
-    /// A time to live ends by a clock that is ahead of the one it began with.
+    /// A TTL expires by a clock that is ahead of the one that started it.
     EndsByAnotherClock = "ends-by-another-clock",
     /// A leader looks for expired znodes only once.
     CleansOnce = "cleans-once",
@@ -290,9 +292,10 @@ bugs! {
     SmallVoterAdmitted = "small-voter-admitted",
     /// A client whose pings are stuck after a deep pipeline expires while it waits for the server.
     WaitingClientExpires = "waiting-client-expires",
-    /// A recipe fails when a server throttles its request, even if that was to give something up.
+    /// A recipe fails when a server throttles its request, even if the request was to release
+    /// something.
     ThrottlingEndsRecipe = "throttling-ends-recipe",
-    /// A worker deletes whatever has the name of its entry by now.
+    /// A worker deletes its queue entry by name, even if another znode has that name by now.
     VerdictByName = "verdict-by-name",
     /// While reads wait for memory, readers are closed although their link is full.
     ClosesReadersOnFullLink = "closes-readers-on-full-link",
@@ -315,7 +318,8 @@ bugs! {
 }
 
 impl Flaw {
-    /// The bugs of code that is gone. They have no effect, but traces and links still name them.
+    /// Bugs in code that has been removed. They have no effect, but traces and links still name
+    /// them.
     pub const RETIRED: &'static [Self] = &[Self::FoundingLevelForgotten, Self::LearnerBlocksChange];
 
     /// Whether this is the planted flaw. Constant false in the server, which is built without

@@ -1,13 +1,13 @@
-//! Bytes of flight recordings. A file may come from anywhere, so every input gives pieces and
-//! records or an error.
+//! The encoding of flight recordings. Files are untrusted, so decoding any input returns pieces and
+//! records, or an error.
 //!
 //! ```text
 //! file   = "OTTERFR" | version | piece ...      pieces are values of `flight::Piece`
 //! record = tag | time since the record before | fields
 //! ```
 //!
-//! A server writes a record for each message that it sends or receives. So a record of a message is
-//! made of numbers in as few bytes as they need, and a byte says which of its fields are not 0.
+//! A server writes a record for each message that it sends or receives. So a record of a message
+//! consists of varints, and a bit mask shows which of its fields are not 0.
 
 use alloc::vec::Vec;
 
@@ -31,10 +31,10 @@ const STATUS: u8 = OTHER | 1;
 const PROGRESS: u8 = OTHER | 2;
 const NOTE: u8 = OTHER | 3;
 
-/// The beginning of each file.
+/// The magic bytes at the start of each file.
 pub const MAGIC: &[u8; 7] = b"OTTERFR";
 
-/// No record has more bytes.
+/// The maximum length of a record in bytes.
 pub const LONGEST_RECORD: usize = 256;
 
 /// Appends a record. `elapsed` is the time since the record before, and for the first one of a

@@ -1,5 +1,5 @@
-//! One account for what the client connections of a member hold: output that their clients have yet
-//! to take, and requests that the node does not have yet.
+//! Memory accounting for all client connections of a member: output that has not been sent yet, and
+//! requests that have not reached the node yet.
 // See docs/design-rules.md#connection-memory.
 
 mod intake;
@@ -26,7 +26,7 @@ pub struct AccountId(pub u64);
 /// Why a connection must close at once, and drop what it holds. Its session stays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Eviction {
-    /// Its client has taken none of its output for a long time.
+    /// Its client has read none of its output for a long time.
     StalledReader,
     /// Other reads were waiting for its memory, and the link was not full.
     SlowReader,
@@ -39,7 +39,7 @@ pub enum Eviction {
 /// What the driver must do with a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// Let it ask again, and report its output.
+    /// Let it retry, and report its output.
     Wake,
     /// Close it. The account has forgotten it.
     Evict(Eviction),
@@ -72,8 +72,9 @@ impl Accounts {
         }
     }
 
-    /// Whether a connection may ask for a reply of `bytes` now, beside the `own` bytes that it
-    /// holds or expects. If not, it is woken for its turn, or must first send what it has.
+    /// Whether a connection may request a reply of `bytes` now, in addition to the `own` bytes that
+    /// it holds or expects. If not, it is woken when its turn comes, or must first send its pending
+    /// output.
     #[inline]
     pub fn may_build(
         &mut self,
@@ -112,8 +113,8 @@ impl Accounts {
         self.unsent.is_exceeded()
     }
 
-    /// A read that was refused has been admitted or dropped. It may have become small meanwhile,
-    /// and would then keep its place in line.
+    /// Removes a connection from the queue once its refused read has been admitted or dropped. A
+    /// read that has become small meanwhile would otherwise stay queued.
     pub fn stop_waiting(&mut self, id: AccountId) {
         self.unsent.stop_waiting(id);
     }
@@ -129,8 +130,8 @@ impl Accounts {
         self.unsent.report(id, output, now);
     }
 
-    /// Whether a connection may receive more of a request that has this length in all. If not, it
-    /// is woken for its turn.
+    /// Whether a connection may receive more of a request that has this total length. If not, it is
+    /// woken for its turn.
     pub fn may_receive(
         &mut self,
         id: AccountId,
@@ -174,7 +175,8 @@ impl Accounts {
         self.unsent.count_held(now, held);
     }
 
-    /// Calls waiters for whom there is room, and evicts connections. Call it after each step.
+    /// Wakes the waiters for which there is memory, and evicts connections. Call it after each
+    /// step.
     pub fn enforce(&mut self, now: Time, mut act: impl FnMut(AccountId, Action)) {
         self.unsent.enforce(now, &mut act);
         self.intake.enforce(now, &mut act);

@@ -82,8 +82,8 @@ impl HttpRequests {
         }
     }
 
-    /// Lets a connection with buffers of this size wait for its body, its client or memory, if the
-    /// budget has room for that.
+    /// Reserves buffers of this size for a connection that waits for its body, its client or
+    /// memory. Returns false if the budget has no room.
     pub fn start_waiting(&mut self, bytes: usize, limits: &Limits) -> bool {
         let total = self.waiting_bytes + bytes;
         // Four times the allowance is one share of the budget.
@@ -96,7 +96,7 @@ impl HttpRequests {
         fits
     }
 
-    /// A connection with buffers of this size waits no longer.
+    /// Releases the buffers that `start_waiting` reserved.
     pub const fn stop_waiting(&mut self, bytes: usize) {
         self.waiting_bytes -= bytes;
     }

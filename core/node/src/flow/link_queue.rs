@@ -5,8 +5,8 @@ use alloc::collections::VecDeque;
 use crate::raft::message::Message as RaftMessage;
 use crate::wire::message::PeerMessage;
 
-/// Whether a message travels on the connection for data. The other one carries what must never wait
-/// for data.
+/// Whether a message uses the bulk connection. The control connection carries the messages that
+/// must never queue behind data.
 #[must_use]
 pub const fn is_bulk(message: &PeerMessage) -> bool {
     match message {
@@ -50,8 +50,8 @@ impl<T> LinkQueue<T> {
         self.push_within(message, length, usize::MAX)
     }
 
-    /// Like [`Self::push`], but the queue is also full if it holds `share` bytes beside its longest
-    /// message.
+    /// Like [`Self::push`], but the queue is also full if it holds `share` bytes in addition to its
+    /// longest message.
     pub fn push_within(&mut self, message: T, length: usize, share: usize) -> bool {
         if self.messages.is_empty() {
             self.longest = 0;

@@ -14,7 +14,8 @@ pub struct LongRequests {
 }
 
 impl LongRequests {
-    /// Whether the node must get `NodeInput::LongRequest`, now that a request has `bytes` so far.
+    /// Whether the node must be sent `NodeInput::LongRequest`, now that a request has `bytes` so
+    /// far.
     pub fn warns(&mut self, bytes: usize, limits: &Limits, now: impl FnOnce() -> Time) -> bool {
         if bytes <= limits.short {
             return false;

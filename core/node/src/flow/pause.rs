@@ -1,4 +1,5 @@
-//! Whether a client counts as alive while the server reads nothing from it, so that its pings wait.
+//! Decides whether a client counts as alive while the server is not reading from it, and so does
+//! not see its pings.
 // See docs/design-rules.md#flow-control.
 
 use core::mem;
@@ -25,8 +26,8 @@ pub struct Liveness {
 }
 
 impl Liveness {
-    /// How often the driver checks a paused connection whose session has this timeout. That is
-    /// well within a lease, and rare enough for a herd that waits for its turns.
+    /// How often the driver checks a paused connection whose session has this timeout. That is well
+    /// within a lease, and rare enough for a large number of waiting connections.
     #[must_use]
     pub const fn interval(timeout: Span) -> Span {
         Span(timeout.0 / 8)

@@ -6,8 +6,8 @@ use crate::base::time::{Span, Time};
 
 const SECOND: Span = Span::from_ms(1_000);
 
-/// For each recent sender, the time until which it has used up its rate. That may be a second
-/// ahead.
+/// For each recent sender, the time up to which its rate is used up. That can be up to a second in
+/// the future.
 #[derive(Clone)]
 pub(crate) struct Rates<K> {
     used_until: BTreeMap<K, Time>,

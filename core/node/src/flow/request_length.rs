@@ -10,7 +10,7 @@ pub const BEFORE_SESSION_BYTES: usize = 4 << 10;
 pub enum LengthCheck {
     /// It receives the request.
     Allowed,
-    /// It asks again after its next reply, because an earlier request may be its login.
+    /// It checks again after its next reply, because an earlier request may be its login.
     Undecided,
     /// It closes, because the request exceeds this limit.
     TooLong(usize),

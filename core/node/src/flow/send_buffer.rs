@@ -6,29 +6,29 @@ use core::mem;
 use super::Limits;
 use crate::config::Flaw;
 
-/// The bytes for one socket, and how far the socket has taken them.
+/// The output for one socket, and how much of it has been written.
 #[derive(Default)]
 pub struct SendBuffer {
     /// New output is appended here.
     pub bytes: Vec<u8>,
     taken: usize,
-    /// Whether the socket took nothing at the last attempt.
+    /// Whether the last write to the socket would have blocked.
     is_blocked: bool,
-    /// Whether it has done so since the buffer was last empty.
+    /// Whether a write has blocked since the buffer was last empty.
     was_blocked: bool,
     /// Whether the connection has had to wait for its turn since then.
     is_postponed: bool,
 }
 
 impl SendBuffer {
-    /// The bytes that the socket has not taken.
+    /// The bytes that have not been written to the socket.
     #[must_use]
     pub fn unsent(&self) -> &[u8] {
         &self.bytes[self.taken..]
     }
 
-    /// Whether these bytes have had to wait. The node checked the session's lease when it made
-    /// them, which is then too long ago.
+    /// Whether these bytes have been delayed. The node checked the session's lease when it produced
+    /// them, so that check may be stale.
     #[must_use]
     pub const fn is_backlog(&self) -> bool {
         self.was_blocked || self.is_postponed
@@ -46,21 +46,21 @@ impl SendBuffer {
         self.is_postponed = true;
     }
 
-    /// The socket has taken some bytes. Returns whether that shows a live client: only one that
-    /// reads makes room in a full socket.
+    /// Records that the socket accepted some bytes. Returns whether that proves the client alive:
+    /// only a client that reads frees space in a full socket.
     pub fn took(&mut self, length: usize, limits: &Limits) -> bool {
         self.taken += length;
         mem::take(&mut self.is_blocked) && !limits.has_planted_bug(Flaw::BusyReaderExpires)
     }
 
-    /// The socket is full. What it has taken is freed, because the client may never catch up
-    /// completely.
+    /// Records that the socket is full. Frees the bytes already written, because the client may
+    /// never catch up completely.
     pub fn block(&mut self, limits: &Limits) {
         (self.is_blocked, self.was_blocked) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
         if is_worth_it && !limits.has_planted_bug(Flaw::SentBytesKept) {
-            // The account counts only what is unsent, so the rest must really be freed. A very long
-            // reply is copied only near its end.
+            // The account counts only what is unsent, so the sent part must really be freed. A very
+            // long reply is copied only near its end.
             let is_cheap = self.unsent().len() <= 8 * limits.step;
             if is_cheap && self.bytes.capacity() > 4 * limits.stale {
                 self.bytes = self.unsent().to_vec();

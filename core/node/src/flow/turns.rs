@@ -1,5 +1,5 @@
-//! Work that many clients ask for at once, in portions, so that the node can take a step after
-//! each.
+//! Splits work that many clients request at once into portions, so that the node can step between
+//! them.
 
 use alloc::collections::{BTreeSet, VecDeque};
 
@@ -9,7 +9,7 @@ pub struct Turns<K, T> {
     portion: usize,
     left: usize,
     waiting: VecDeque<(K, usize, T)>,
-    /// A waiter that asks again keeps its one place in line.
+    /// The queued keys. A waiter that asks again is not queued twice.
     in_line: BTreeSet<K>,
 }
 
@@ -25,7 +25,7 @@ impl<K: Ord + Copy, T> Turns<K, T> {
         }
     }
 
-    /// Whether work of this weight may be done now. If not, the asker joins the line.
+    /// Whether work of this weight may be done now. If not, the caller is queued.
     pub fn take(&mut self, weight: usize, key: K, waker: impl FnOnce() -> T) -> bool {
         let left = self.left;
         if left == 0 && self.in_line.insert(key) {

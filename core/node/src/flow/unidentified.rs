@@ -2,8 +2,8 @@
 //! admitted request, or idle between HTTP requests.
 //!
 //! Each port has a pool for each [`Stage`], because silent connections are cheap and handshakes are
-//! not. A connection keeps its place in one pool while it waits for the next. When others need that
-//! place, the oldest connection that has kept the server waiting is closed.
+//! not. A connection keeps its slot in one pool while it waits for the next. When others need that
+//! slot, the oldest connection that has kept the server waiting is closed.
 // See docs/design-rules.md#connection-memory.
 
 mod pool;
@@ -18,12 +18,12 @@ use crate::base::time::{Span, Time};
 
 /// After this time in one stage, a connection can be closed even if it keeps talking.
 const LONGEST_STAGE: Span = Span::from_ms(10_000);
-/// The time in which a pool may close as many connections as it has places. A program that opens
-/// thousands at once is slow, and should lose few of them.
+/// Limits the eviction rate: a pool closes at most its capacity in connections during this time. A
+/// client that opens thousands at once is slow, and should lose few of them.
 const TURNOVER: Span = Span::from_ms(4_000);
 /// The time between two searches that find no connection to close.
 const SEARCH_EVERY: Span = Span::from_ms(50);
-/// The places that a pool has under any budget.
+/// The minimum capacity of a pool, whatever the budget.
 const LEAST_PLACES: usize = 32;
 
 /// How far a connection has got.
@@ -65,7 +65,7 @@ impl Stage {
     }
 }
 
-/// Identifies one period in which a connection is unidentified. Later ones are greater.
+/// Identifies one period in which a connection is unidentified. IDs increase over time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub struct TicketId(u64);
 
@@ -74,7 +74,7 @@ pub struct TicketId(u64);
 pub struct Origin {
     /// The client's address.
     pub address: IpAddr,
-    /// Whether it began as a probe does: with a whole HTTP request, without TLS or an upgrade.
+    /// Whether it started like a health probe: with a complete HTTP request, and no TLS or upgrade.
     pub is_plain_request: bool,
 }
 
@@ -96,10 +96,10 @@ pub enum Verdict {
     Close,
 }
 
-/// The connections among which one is closed for a newcomer.
+/// The connections from which one is evicted to make room for a new one.
 #[derive(Clone, Copy)]
 pub enum Candidates<'a> {
-    /// Those on the newcomer's port of which nothing has been read.
+    /// Those on the new connection's port from which nothing has been read.
     Accepted,
     /// Those on any port that have a resource which the newcomer needs.
     Holding(&'a dyn Fn(TicketId) -> bool),
@@ -112,7 +112,7 @@ struct Entry {
     since: Time,
     /// The stage for which it waits.
     next: Option<Stage>,
-    /// Whether it is idle between HTTP requests, in one of the places for that.
+    /// Whether it is idle between HTTP requests, and holds a keep-alive slot.
     is_kept_alive: bool,
 }
 
@@ -140,14 +140,14 @@ impl Unidentified {
         places.unwrap_or(usize::MAX).max(LEAST_PLACES)
     }
 
-    /// Whether a port has a place for a new connection.
+    /// Whether a port has a free slot for a new connection.
     #[must_use]
     pub fn may_accept(&self, port: u16) -> bool {
         self.count(port, Stage::Accepted) < self.limit(Stage::Accepted)
     }
 
-    /// Whether an HTTP connection may stay open between requests. Half of the places are kept for
-    /// connections that pass through.
+    /// Whether an HTTP connection may stay open between requests. Half of the slots are reserved
+    /// for new connections.
     #[must_use]
     pub fn may_idle(&self, port: u16, stage: Stage) -> bool {
         self.count(port, stage) < self.limit(stage) / 2
@@ -181,7 +181,7 @@ impl Unidentified {
         id
     }
 
-    /// Lets a connection wait for a place in its next stage. It may get one at once.
+    /// Lets a connection wait for a slot in its next stage. It may get one at once.
     pub fn advance(
         &mut self,
         id: TicketId,
@@ -204,7 +204,7 @@ impl Unidentified {
         self.fill(port, stage, now, act);
     }
 
-    /// Whether a connection is waiting for a place in its next stage.
+    /// Whether a connection is waiting for a slot in its next stage.
     #[must_use]
     pub fn is_waiting(&self, id: TicketId) -> bool {
         self.entries
@@ -250,7 +250,7 @@ impl Unidentified {
         oldest.is_some()
     }
 
-    /// Closes connections whose places others wait for.
+    /// Closes connections whose slots others are waiting for.
     pub fn enforce(
         &mut self,
         now: Time,
@@ -293,7 +293,8 @@ impl Unidentified {
         self.pools.entry((port, stage)).or_default()
     }
 
-    /// Gives a pool's free places to its waiters, and then the places that those have left.
+    /// Gives a pool's free slots to its waiters, and then refills the slots that those waiters
+    /// vacated.
     fn fill(
         &mut self,
         port: u16,
@@ -342,13 +343,13 @@ impl Unidentified {
             return false;
         };
         let (age, grace) = (now.since(entry.since), entry.stage.grace());
-        // The time in the listen backlog counts, so that a newcomer there waits for one grace
-        // period however many came before it.
+        // Time in the listen backlog counts, so that a connection there waits for only one grace
+        // period, however many are ahead of it.
         if age < grace && entry.stage != Stage::Accepted {
             return false;
         }
         let socket = socket(id);
-        // One that waits for a full pool may be a client that will stall there.
+        // A connection that waits for a full pool does not count as served: it may stall there.
         let is_being_served = socket.awaits_server && entry.next.is_none();
         age >= LONGEST_STAGE || !is_being_served && socket.since_sent.unwrap_or(age) >= grace
     }

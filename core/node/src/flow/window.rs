@@ -1,4 +1,4 @@
-//! How much one client connection may have under way. While its window is full, the server takes no
+//! How much one client connection may have in flight. While its window is full, the server reads no
 //! more of its requests, which slows that client and no other.
 
 use alloc::collections::VecDeque;
@@ -11,11 +11,11 @@ use crate::service::tree::Tree;
 
 /// Limit on requests without a reply.
 const UNANSWERED: u64 = 1_000;
-/// What one name in a list costs, as the bytes of data that take as long to send.
+/// The cost of one name in a list, in bytes of data that take equally long to send.
 pub const NAME_BYTES: usize = 64;
-/// What one result of a multi-read costs beside its data or names.
+/// What one result of a multi-read costs in addition to its data or names.
 const RESULT_BYTES: usize = 128;
-/// How many names show the usual length of those in a list.
+/// How many names are sampled to estimate the name length in a list.
 const SAMPLED_NAMES: usize = 8;
 
 /// The requests of one connection, and their replies.
@@ -33,7 +33,7 @@ pub struct Window {
     replies: usize,
     /// The number of the last long request, and the greatest length among those without a reply.
     longest: (u64, usize),
-    /// The length of the longest reply that the client may not have taken.
+    /// The length of the longest reply that the client may not have read.
     longest_reply: usize,
 }
 
@@ -104,7 +104,7 @@ impl Window {
         }
     }
 
-    /// The socket has taken this much of the output.
+    /// Records that the socket accepted this much output.
     pub const fn took(&mut self, length: usize) {
         self.replies = self.replies.saturating_sub(length);
     }
@@ -121,18 +121,18 @@ impl Window {
         }
     }
 
-    /// The client has taken all output.
+    /// Records that all output has been sent.
     pub const fn drained(&mut self) {
         self.longest_reply = 0;
     }
 
-    /// How many requests there were.
+    /// The number of requests so far.
     #[must_use]
     pub const fn asked(&self) -> u64 {
         self.asked
     }
 
-    /// How many replies there were.
+    /// The number of replies so far.
     #[must_use]
     pub const fn answered(&self) -> u64 {
         self.answered
@@ -144,7 +144,7 @@ impl Window {
         self.asked - self.answered
     }
 
-    /// Whether the next request must wait, if the client has yet to take `unsent` bytes.
+    /// Whether the next request must wait, given `unsent` bytes of pending output.
     #[must_use]
     pub const fn is_full(&self, unsent: usize) -> bool {
         UNANSWERED <= self.unanswered()

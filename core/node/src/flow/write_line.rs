@@ -1,4 +1,4 @@
-//! The line of connections whose next write waits for room at the node.
+//! The queue of connections whose next write waits for buffer space at the node.
 
 use alloc::collections::VecDeque;
 
@@ -9,10 +9,10 @@ use crate::config::Flaw;
 
 /// Large writes may fill only this fraction of the room, so that a small write waits behind little.
 const LARGE_SHARE: u64 = 4;
-/// Small writes pass the line, unless it has not moved for this long.
+/// Small writes bypass the queue, unless it has not moved for this long.
 const STANDSTILL: Span = Span::from_ms(1_000);
 
-/// The bytes of writes that a node has taken and not applied, and their limit.
+/// The bytes of writes that a node has accepted and not applied, and their limit.
 #[derive(Clone, Copy)]
 pub struct Room {
     /// Those at the node, and those on their way there.
@@ -33,7 +33,7 @@ impl Room {
     }
 }
 
-/// Where a connection stands.
+/// A connection's state in the queue.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Turn {
     /// It does not wait.
@@ -63,7 +63,7 @@ impl WriteLine {
         }
     }
 
-    /// Whether a connection may pass a write on now. If not, it joins the line.
+    /// Whether a connection may submit a write now. If not, it is queued.
     pub fn takes(
         &mut self,
         (conn, turn): (ConnId, &mut Turn),

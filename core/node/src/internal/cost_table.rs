@@ -1,5 +1,6 @@
-//! Every kind of request and timer, at the limit of each dimension that it has, and of each pair. A
-//! test compares the counted work of their steps with allocation, and a benchmark times them.
+//! A table of worst cases: every kind of request and timer, with each of its dimensions, and each
+//! pair of them, at the limit. A test compares the counted work of their steps with allocation, and
+//! a benchmark times them.
 // See docs/design-rules.md#cost.
 
 mod requests;
@@ -38,7 +39,7 @@ pub enum Dimension {
     Name,
     /// Elements of the path.
     Depth,
-    /// Children beside the znodes that are named.
+    /// Children other than the znodes in the request.
     Children,
     /// The parts of a request, or else pipelined requests.
     Operations,

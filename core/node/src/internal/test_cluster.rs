@@ -49,7 +49,7 @@ pub struct TestCluster {
     starts: u64,
     /// The append that was last encoded in this step.
     last_append: Option<((Index, usize, Index), Bytes)>,
-    /// Kept for its memory, so that a step allocates only what the node does.
+    /// A reused buffer, so that a step allocates only what the node itself does.
     spare: Vec<NodeOutput>,
 }
 

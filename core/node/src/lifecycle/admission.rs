@@ -18,7 +18,7 @@ pub struct Connected {
 }
 
 impl Lifecycle {
-    /// Takes the handshake of a connection. An empty server learns here which cluster it is in.
+    /// Handles the handshake of a connection. An empty server learns here which cluster it is in.
     ///
     /// # Errors
     /// Why the connection must be closed.
@@ -111,12 +111,12 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// Of two processes that claim to be one member, the connected one stays.
+    /// If two processes claim to be the same member, refuses the one that is not connected yet.
     fn refuse_twin(&self, peer: &Greeting, connected: &Connected) -> Result<(), Refusal> {
         let Some(other) = peer.process.as_ref() else {
             return Ok(());
         };
-        // A member of another cluster is no twin, whatever its ID.
+        // A member of another cluster is not a duplicate, whatever its ID.
         let is_foreign = peer.cluster.is_some() && peer.belongs_to() != self.cluster();
         if is_foreign || other.id == connected.process.id {
             return Ok(());
@@ -132,8 +132,8 @@ impl Lifecycle {
                 "{} and {} both claim to be member {}: {remedy}",
                 connected.process.place, other.place, peer.from
             ),
-            // A restarted member may be back before its old connections have ended. An empty
-            // server under a member's ID waits in vain.
+            // A restarted member may be back before its old connections have closed, so it may
+            // retry. For an empty server with a member's ID, retrying is pointless.
             r#final: !is_copy && self.cluster().is_some(),
         })
     }

@@ -10,7 +10,7 @@ use crate::config::Flaw;
 use crate::members::{Change, Configuration};
 use crate::node::{Reconfigure, View};
 
-/// The cluster as the member that takes an operator's request sees it.
+/// The cluster as the member that receives an operator's request sees it.
 pub struct ChangeCheck<'a> {
     pub node: View<'a>,
     /// Whether this member has a connection to another.
@@ -70,7 +70,7 @@ impl ChangeCheck<'_> {
         }
     }
 
-    /// The request that drops what is left of a member's pending change.
+    /// The request that cancels the remainder of a member's pending change.
     ///
     /// # Errors
     /// If there is none, or the remaining changes need that member.
@@ -118,7 +118,8 @@ impl ChangeCheck<'_> {
         check_quorum(self.node.configuration(), target, |id| self.reaches(id))
     }
 
-    /// The members after both the pending change and this one, if this one can amend it.
+    /// The configuration that results from the pending change plus this one, if this one may amend
+    /// it.
     fn with_pending(&self, change: &Change) -> Option<Configuration> {
         let machine = self.node.machine();
         if machine.blocks_additions() || self.node.settings().has_planted_bug(Flaw::RemovalDeferred)

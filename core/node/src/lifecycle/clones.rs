@@ -1,5 +1,5 @@
 //! Keeps cloned machines and their originals apart. They share all IDs and secrets, so only their
-//! addresses tell them from each other.
+//! addresses distinguish them.
 
 use alloc::string::String;
 
@@ -14,7 +14,7 @@ const FORGET_AFTER: Span = Span::from_ms(10_000);
 /// A dead process's connections end sooner than this, so a longer overlap proves a twin.
 const PROVEN_AFTER: Span = Span::from_ms(8_000);
 
-/// A process that was refused because it claims to be another member.
+/// A twin is a second process that claims a member's ID, and was refused for that reason.
 pub(super) struct Twin {
     process: Option<Process>,
     message: String,
@@ -41,8 +41,9 @@ impl Lifecycle {
             .all(|known| differ(known, &peer.address))
     }
 
-    /// The listed address that replaces a member's configured one. A server that has moved was
-    /// given new settings, so they take precedence: the old address may be that of an original.
+    /// The peer-list address that replaces a member's configured one. A server that has moved was
+    /// given new settings, so they take precedence: the old address may belong to the machine that
+    /// was cloned.
     #[must_use]
     pub fn replacement(&self, id: NodeId, configured: &str) -> Option<&String> {
         let listed = self.settings.listed.get(&id)?;
@@ -81,7 +82,8 @@ impl Lifecycle {
         self.twins.insert(peer.from, twin);
     }
 
-    /// A proven twin at a strange address must not take its original's place when that restarts.
+    /// Refuses a proven twin at an unknown address, so that it cannot replace its original while
+    /// that restarts.
     pub(super) fn refuse_proven_twin(
         &mut self,
         peer: &Greeting,
@@ -115,7 +117,7 @@ impl Lifecycle {
     }
 }
 
-/// An empty address is unknown, and contradicts nothing.
+/// Whether two addresses differ. An empty address is unknown, and differs from nothing.
 fn differ(one: &str, other: &str) -> bool {
     !one.is_empty() && !other.is_empty() && one != other
 }

@@ -20,11 +20,11 @@ const COMPARE_EVERY: Span = Span::from_ms(10_000);
 pub(super) struct Contacts {
     by_address: BTreeMap<(NodeId, String), Contact>,
     last_number: u64,
-    /// The connected peers, with the length of their promises.
+    /// The connected peers, with the duration of their promises not to vote.
     pub(super) linked: BTreeMap<NodeId, Span>,
     /// The process of each listed server that has greeted this one, and whether it had a cluster.
     greeters: BTreeMap<NodeId, (Option<Process>, bool)>,
-    /// Where the membership stood at the last look, and how many servers could be added.
+    /// The membership state at the last check, and how many servers could be added then.
     membership: (Index, Index, usize),
 }
 
@@ -104,7 +104,8 @@ impl Lifecycle {
             targets.extend(known);
         }
         if let Some(node) = node.filter(|view| !self.is_removed(*view)) {
-            // A member without a connection may have lost its disk, and be about to found a rival.
+            // A member without a connection may have lost its disk, and be about to found a rival
+            // cluster.
             let members = node.configuration().members().iter();
             let is_away = |id| !self.contacts.linked.contains_key(id);
             for member in members.filter(|member| is_away(&member.id) || self.asking != Asking::No)
@@ -211,7 +212,7 @@ impl Lifecycle {
         }
     }
 
-    /// Learns from a greeting, or from the reply to one.
+    /// Updates the contacts from a greeting, or from the reply to one.
     pub(super) fn greeted(&mut self, peer: &Greeting, node: Option<View<'_>>) {
         if self.check_takes_peers(node).is_err() {
             return;

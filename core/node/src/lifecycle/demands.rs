@@ -1,4 +1,4 @@
-//! What a server demands of its peers, clients and administrators.
+//! The authentication that a server requires of its peers, clients and administrators.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -14,11 +14,11 @@ pub enum PeerTrust {
     /// ZooKeeper port that it replaces, or the operator allows it.
     #[default]
     Open,
-    /// Any machine on the network, which nobody has asked for.
+    /// Any machine on the network, although the operator has not asked for that.
     Exposed,
 }
 
-/// What a server demands of its clients and administrators.
+/// The authentication that a server requires of its clients and administrators.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Demands {
@@ -33,7 +33,7 @@ pub struct Demands {
 }
 
 impl Demands {
-    /// The settings in which `other` demands less.
+    /// The settings in which `other` is less strict.
     pub(super) fn lacking_in(&self, other: &Self) -> Vec<&'static str> {
         let (ours, theirs) = (&self.login_schemes, &other.login_schemes);
         let is_as_strict = !theirs.is_empty() && theirs.iter().all(|scheme| ours.contains(scheme));

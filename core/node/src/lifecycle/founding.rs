@@ -31,20 +31,21 @@ impl Lifecycle {
 
     pub(super) fn settings_allow_founding(&self) -> bool {
         let settings = &self.settings;
-        // A package starts as a single server, which its operator then gives peers.
+        // A packaged server starts alone, and gets its peers later. So a `ClusterMemory` from
+        // running alone does not stop it from founding a cluster with them.
         let remembers = (settings.memory.as_ref())
             .is_some_and(|memory| !memory.was_alone || settings.listed.len() == 1)
             && !self.has_planted_bug(Flaw::ClusterForgotten);
         !settings.joins && settings.cluster_id.is_none() && !remembers
     }
 
-    /// Takes note that the next start will have this memory.
+    /// Records the `ClusterMemory` that the next start will find.
     pub fn remember(&mut self, memory: ClusterMemory) {
         self.settings.memory = Some(memory);
     }
 
-    /// If all listed servers have lost their disks, only an unlisted member can tell them that
-    /// their cluster exists.
+    /// Whether the server is still in its discovery period. If all listed servers have lost their
+    /// disks, only an unlisted member can tell them that their cluster exists.
     pub(super) fn is_listening(&self) -> bool {
         let least = self
             .settings
@@ -99,7 +100,7 @@ impl Lifecycle {
         });
     }
 
-    /// Takes the handshake of a peer that is empty too.
+    /// Handles the handshake of a peer that is empty too.
     pub(super) fn meet_empty(&mut self, peer: &Greeting) -> Result<(), String> {
         let (from, own) = (peer.from, self.settings.id);
         if self.is_joining() || peer.joins {
@@ -189,8 +190,8 @@ impl Lifecycle {
         ))
     }
 
-    /// Picks the member whose view the advice to the operator rests on. It stays the same while it
-    /// answers, so that the advice does.
+    /// Picks the member whose view the advice to the operator is based on. The choice is kept while
+    /// that member answers, so that the advice is stable.
     fn note_adviser(&mut self, peer: &Greeting) {
         let rank = |greeting: &Greeting| {
             (

@@ -50,15 +50,15 @@ pub struct Greeting {
     /// The newest feature level that it supports; 0 from releases before 0.1.2.
     pub supports: u32,
 
-    // While it has no cluster.
+    // Fields that are set while the sender has no cluster.
     /// Whether it waits to be added, and founds no cluster.
     pub joins: bool,
     pub report: Option<Report>,
 
-    // Once it has one.
+    // Fields that are set once the sender has a cluster.
     pub cluster: Option<Cluster>,
     pub origin: Origin,
-    /// Ages can be compared even if the servers' clocks disagree.
+    /// The cluster's age. Unlike dates, ages can be compared even if the servers' clocks disagree.
     pub age: Option<Span>,
     pub level: u32,
     pub serves: bool,
@@ -80,9 +80,9 @@ pub struct Greeting {
 /// A running server.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Process {
-    /// Drawn when the process starts, so that the clone of a machine has another one.
+    /// A random ID drawn at process start, so that a cloned machine gets a different one.
     pub id: Uid,
-    /// Where it is, for the operator.
+    /// Its location, for messages to the operator.
     pub place: String,
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::NodeId;
 
-/// The two ways on after ZooKeeper has run again.
+/// The operator's two options after ZooKeeper has run again.
 pub(super) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and discard what ZooKeeper has written since, move version-2 out \
     of dataDir and dataLogDir on this server. To keep ZooKeeper's data and discard what \
     Otterkeeper has written since, stop all servers, move Otterkeeper's data directory aside on \
@@ -29,8 +29,9 @@ pub struct Position {
 }
 
 impl Position {
-    /// Whether ZooKeeper has gone on after `earlier`. Servers in an epoch without transactions have
-    /// the same state, although only some of them have a snapshot that is named after the epoch.
+    /// Whether ZooKeeper has advanced beyond `earlier`. Servers in an epoch without transactions
+    /// have the same state, although only some of them have a snapshot that is named after the
+    /// epoch.
     fn is_beyond(self, earlier: Self) -> bool {
         let progress = |at: Self| at.zxid.max(at.epoch << 32);
         progress(earlier) < progress(self)
@@ -49,13 +50,13 @@ pub enum Report {
         /// Why the state at `position` cannot be imported.
         damage: Option<String>,
     },
-    /// Damage hides how far the server got.
+    /// The files are too damaged to determine the server's position.
     Unknown(String),
 }
 
 impl Report {
-    /// The report of a voter whose files prove nothing. A sound majority has all acknowledged
-    /// writes, so it claims none.
+    /// The report of a voter whose files prove nothing. It claims position 0, which is safe because
+    /// an intact majority has all acknowledged writes.
     #[must_use]
     pub const fn doubtful(why: String) -> Self {
         Self::Data {
@@ -95,8 +96,8 @@ impl Import {
     }
 }
 
-/// Enough about ZooKeeper's files to notice that it has run again. It has no dates or paths, so the
-/// files may be moved.
+/// Enough information about ZooKeeper's files to notice that it has run again. It has no dates or
+/// paths, so the files may be moved.
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Fingerprint {
     /// Name and size of each snapshot and log.

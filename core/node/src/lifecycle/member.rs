@@ -1,4 +1,4 @@
-//! Keeps a member's record and its node in step.
+//! Keeps a member's record consistent with its node.
 //!
 //! A cluster that was made from existing data is provisional until a majority of its peer list has
 //! joined it. Each server belongs to one cluster, so of several with the same list at most one ever
@@ -64,7 +64,8 @@ impl Lifecycle {
         }
     }
 
-    /// The node hears of a new state a moment after the lifecycle has entered it.
+    /// Whether this server serves clients. It checks the lifecycle too, because the node learns of
+    /// a new state slightly later.
     pub(super) fn serves(&self, node: View<'_>) -> bool {
         node.outage().is_none()
             && matches!(self.record.state, State::Member(_))
@@ -115,7 +116,7 @@ impl Lifecycle {
     }
 
     /// Whether this cluster was made from existing data, and the server is on its peer list. Such a
-    /// server completes the cluster, so its memory is no reason to refuse it.
+    /// server completes the cluster, so its memory budget is no reason to refuse it.
     #[must_use]
     pub fn awaits(&self, id: NodeId) -> bool {
         let origin = self.record.history().map(|history| history.origin);
@@ -134,7 +135,8 @@ impl Lifecycle {
     }
 }
 
-/// Without lease reads, nothing limits this process's clock to the earlier bound on drift.
+/// Doubles an earlier promise. Without lease reads, this process's clock need not keep to the
+/// earlier bound on drift.
 const fn with_margin(promise: Span) -> Span {
     promise.times(2)
 }

@@ -1,4 +1,4 @@
-//! Recognises a data directory that has been put back from an older copy. Such a replica has
+//! Recognises a data directory that has been restored from an older copy. Such a replica has
 //! forgotten votes and entries, so members tell each other what every replica has acknowledged.
 
 use alloc::collections::BTreeMap;
@@ -75,7 +75,7 @@ impl Acknowledged {
 }
 
 impl Lifecycle {
-    /// What this member tells its peers with each ping.
+    /// The acknowledged indexes that this member sends to its peers with each ping.
     pub fn share_acknowledged(&mut self, node: View<'_>) -> Vec<(Mark, Index)> {
         if node.leader() == Some(node.id()) {
             let peers = node.peers().into_iter().map(|peer| (peer.id, peer.matched));
@@ -89,7 +89,7 @@ impl Lifecycle {
         Vec::from_iter(self.acknowledged.0.clone())
     }
 
-    /// Takes what a peer has shared.
+    /// Merges the acknowledged indexes that a peer has sent.
     pub fn learn_acknowledged(&mut self, news: &[(Mark, Index)], node: View<'_>) {
         if !self.has_planted_bug(Flaw::OldCopyAdmitted) {
             self.acknowledged.merge(news.iter().copied(), node);
@@ -100,7 +100,8 @@ impl Lifecycle {
         self.record.history()?.forgotten
     }
 
-    /// Whether this server is known to be an old copy. It then stays up, but takes no part.
+    /// Whether this server is known to be an old copy. It then stays up, but does not participate
+    /// in the cluster.
     #[must_use]
     pub fn is_old_copy(&self) -> bool {
         self.forgotten().is_some()
@@ -113,7 +114,7 @@ impl Lifecycle {
         node: View<'_>,
     ) -> Result<(), Refusal> {
         let (commit, last) = (Index(peer.acknowledged), node.last().index);
-        // A peer that lags may be speaking of the replica that this one has replaced.
+        // A peer that lags may be referring to the replica that this one has replaced.
         let is_about_us = peer.expected == Some(self.record.replica)
             || self.has_planted_bug(Flaw::ReplacementTakenForOldCopy);
         if !is_about_us || last >= commit {

@@ -1,4 +1,4 @@
-//! Keeps strangers out of a cluster, and servers that would weaken its protection.
+//! Keeps unknown servers out of a cluster, as well as servers that would weaken its security.
 // See docs/design-rules.md#protection.
 
 use alloc::format;
@@ -46,7 +46,7 @@ impl Lifecycle {
     /// Checks that this server talks to other servers at all, even to greet them.
     ///
     /// # Errors
-    /// If it is a single server that cannot tell a peer from a stranger.
+    /// If it is a single server that cannot authenticate its peers.
     pub fn check_takes_peers(&self, node: Option<View<'_>>) -> Result<(), String> {
         if self.settings.peer_trust == PeerTrust::Exposed && !self.has_peers(node) {
             let own = self.settings.id;
@@ -58,7 +58,8 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// Refuses a peer that only its own word makes a member, unless that word can be trusted.
+    /// Refuses a peer that claims to be a member but is not in this node's configuration, unless
+    /// the claim can be trusted.
     pub(super) fn refuse_stranger(&self, peer: &Greeting, node: View<'_>) -> Result<(), String> {
         let history = self.record.history();
         // A joiner's log does not name its peers yet.
@@ -110,7 +111,7 @@ impl Lifecycle {
         };
         let lacking = match &peer.demands {
             Some(demands) => self.settings.demands.lacking_in(demands),
-            // The release reports only its login.
+            // An older release reports only whether it requires a login.
             None => Vec::from_iter(lacks_login(peer).then_some("--enforce-auth")),
         };
         if lacking.is_empty() || self.has_planted_bug(Flaw::WeakerServerAdded) {

@@ -51,10 +51,10 @@ pub struct History {
     /// Configurations up to this index may predate this server, so they do not remove it.
     pub joined_at: Index,
     /// While the cluster is provisional, the servers of which a majority must join. An empty list
-    /// stands for the peer list.
+    /// means the peer list.
     pub awaited: Option<Vec<NodeId>>,
     pub import: Option<Import>,
-    /// ZooKeeper's files beside this server when it became a member.
+    /// The fingerprint of ZooKeeper's files on this server when it became a member.
     pub files: Option<Fingerprint>,
     pub mirror: Option<Mirror>,
     /// Whether a release up to 0.1.2 set this member up. Those read ZooKeeper's files differently.
@@ -170,7 +170,7 @@ impl Record {
         self.history()?.mirror.as_ref()
     }
 
-    /// Whether its cluster continues a ZooKeeper's history, which that must no longer do.
+    /// Whether its cluster has replaced a ZooKeeper, which must therefore not run any more.
     #[must_use]
     pub fn has_replaced_zookeeper(&self) -> bool {
         self.history().is_some_and(|own| match &own.mirror {

@@ -18,7 +18,7 @@ use crate::node::{Objection, Reconfigure, View};
 const FORGET_AFTER: Span = Span::from_ms(4_000);
 /// The most applicants that a member remembers.
 const LIMIT: usize = 256;
-/// No member has been silent for this long, so none is replaced.
+/// A silence that no member can reach, so that none is replaced.
 const FOREVER: Span = Span(u64::MAX);
 
 /// An empty server that waits to be added.
@@ -142,7 +142,7 @@ impl Lifecycle {
         let mut all = Vec::new();
         if let Some(import) = self.import() {
             let voters = import.voters.iter().map(|voter| (voter, MemberRole::Voter));
-            // Clients are waiting for the voters.
+            // Observers are added later, because clients are waiting for the voters.
             let observers = import.observers.iter().filter(|_| !self.is_provisional());
             let servers = voters.chain(observers.map(|observer| (observer, MemberRole::Learner)));
             all.extend(servers.map(|((id, address), role)| Candidate {
@@ -165,7 +165,8 @@ impl Lifecycle {
         all
     }
 
-    /// An applicant as a candidate, if it is one now. An error is worth telling the operator.
+    /// Returns an applicant as a candidate, if it qualifies now. An error should be shown to the
+    /// operator.
     fn candidate(
         &self,
         applicant: &Applicant,

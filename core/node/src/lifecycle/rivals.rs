@@ -14,12 +14,12 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::{NodeInput, View};
 
-/// The way out of two clusters that were meant to be one.
+/// Advice for two clusters that were meant to be one.
 pub const KEEP_ONE_CLUSTER: &str = "keep one of them, normally the older one, even if it has no \
     leader now. Stop all other servers, move their data directories aside, start them again, and \
     run `otterkeeper cluster add`, or `cluster replace` for a member's ID";
 
-/// The way out if `recover` has made one of two clusters from the other.
+/// Advice for two clusters of which `recover` created one from the other.
 #[must_use]
 pub fn keep_successor(new: impl Display, old: impl Display) -> String {
     format!(
@@ -39,7 +39,7 @@ pub const fn recovery_prevails(has_served: bool, original_serves: bool) -> bool 
 
 /// A rival is forgotten after this time without a handshake. One of 0.1.2 dials every 3 s.
 const FORGET_AFTER: Span = Span::from_ms(4_000);
-/// A cluster that has served for this long may be the one that is wanted, so it no longer yields.
+/// A cluster that has served for this long may be the intended one, so it no longer yields.
 const FIRST_MINUTE: Span = Span::from_ms(60_000);
 /// The most rivals that a member remembers.
 const LIMIT: usize = 256;
@@ -50,7 +50,7 @@ pub(super) struct Rival {
     has_served: bool,
     /// Whether its cluster lists this server's ID and address.
     claims_us: bool,
-    /// Whether it is in this server's peer list, and this server in its own.
+    /// Whether each of the two servers is in the other's peer list.
     is_listed: bool,
     is_older: bool,
     /// The new and the old cluster, if one of the two has replaced the other.
@@ -157,7 +157,7 @@ impl Lifecycle {
         self.rivals.values().find_map(|rival| rival.succession)
     }
 
-    /// Which cluster to keep.
+    /// Advice on which cluster to keep.
     pub(super) fn advice_on_rivals(&self) -> String {
         self.succession().map_or_else(
             || KEEP_ONE_CLUSTER.into(),
@@ -173,8 +173,8 @@ impl Lifecycle {
                 .is_some_and(|id| self.settings.cluster_id == Some(id))
     }
 
-    /// Only a cluster that lost disks can have founded by accident yields. Naming it, filling a
-    /// directory or changing the members shows that someone wanted the cluster.
+    /// Only a cluster that may have been founded by accident, after lost disks, yields. Naming it,
+    /// filling a directory or changing its members shows that it was intended.
     fn may_yield(&self, own: &History, node: View<'_>) -> bool {
         let founders = own
             .cluster

@@ -49,7 +49,7 @@ pub struct Settings {
     pub peer_trust: PeerTrust,
     pub demands: Demands,
     pub logins: Logins,
-    /// Overrides the finding that this replica has forgotten this entry.
+    /// Overrides the old-copy verdict for this forgotten entry.
     pub forget_old_copy: Option<Index>,
     pub zookeeper: Option<ZooKeeperFiles>,
     /// What to do about ZooKeeper's data near the data directory, if there is any.
@@ -59,10 +59,11 @@ pub struct Settings {
     pub planted: Option<Flaw>,
 }
 
-/// A note outside the data directory that it has held a cluster. It only forbids founding.
+/// A marker outside the data directory that records that the directory has held a cluster. Its only
+/// effect is to forbid founding.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClusterMemory {
-    /// Where it is, for the operator.
+    /// Its location, for messages to the operator.
     pub place: String,
     /// Whether the server had no peer list.
     pub was_alone: bool,
@@ -87,7 +88,8 @@ impl Settings {
         }
     }
 
-    /// Whether ZooKeeper must have stopped. A mirror, or a server that joins one, runs beside it.
+    /// Whether ZooKeeper must have stopped. A mirror, or a server that joins one, runs alongside
+    /// it.
     #[must_use]
     pub fn minds_zookeeper_files(&self, intent: &Intent, history: Option<&History>) -> bool {
         let was_swapped = history.is_some_and(|history| history.import.is_some());

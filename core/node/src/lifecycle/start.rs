@@ -19,7 +19,7 @@ use crate::config::{FEATURE_LEVEL, Flaw};
 
 /// What a command does first.
 enum Plan {
-    /// Go on from the stored state.
+    /// Continue from the stored state.
     Resume,
     /// Discard an interrupted swap.
     Reset,
@@ -104,7 +104,7 @@ impl Lifecycle {
             }
             (Intent::Restore, _) => Ok(Plan::Fill(Origin::Restore)),
             (Intent::Import, _) => Ok(Plan::Fill(Origin::Import)),
-            // It serves nothing, and stays up to say why.
+            // It serves nothing, but stays up to report why.
             (_, State::Yielded { own, .. }) if !self.is_named() => {
                 self.check_mirror(own).map(|()| Plan::Resume)
             }
@@ -139,7 +139,8 @@ impl Lifecycle {
         }
     }
 
-    /// If ZooKeeper has run again beside a member, there are two histories.
+    /// Checks that ZooKeeper has not run again on a member's machine, which would create two
+    /// histories.
     fn check_zookeeper_files(&self, own: &History) -> Result<(), String> {
         let earlier = own.files.as_ref().filter(|_| self.minds_zookeeper_files());
         let both = self.settings.zookeeper.as_ref().zip(earlier);

@@ -1,4 +1,4 @@
-//! A server's state in words: its name, what it waits for, and the command that moves it on.
+//! Describes a server's state: its name, what it waits for, and the command that unblocks it.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +12,7 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::node::View;
 
-/// How long the log waits before it says again what the server waits for, and if that has changed.
+/// How often to log what the server waits for: while that is unchanged, and after it has changed.
 const REPEAT_AFTER: Span = Span::from_ms(60_000);
 const NEWS_AFTER: Span = Span::from_ms(1_000);
 
@@ -33,7 +33,7 @@ pub enum Phase {
     OldCopy,
 }
 
-/// What an operator does to move a server on.
+/// What an operator does to unblock a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Remedy {
     StartOthers,
@@ -52,7 +52,7 @@ pub struct Status {
     pub phase: Phase,
     /// A sentence that includes the remedy.
     pub waits_for: Option<String>,
-    /// Absent if the server moves on by itself.
+    /// Absent if the server proceeds by itself.
     pub remedy: Option<Remedy>,
 }
 

@@ -13,7 +13,7 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::{NodeInput, View};
 
-/// How long a start waits for members that neither answer nor refuse.
+/// How long a starting member waits for members that neither answer nor refuse.
 const ASK_FOR: Span = Span::from_ms(2_000);
 
 /// What the other members' addresses have answered.
@@ -92,7 +92,7 @@ impl Lifecycle {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Asking {
     No,
-    /// It will once its node has started.
+    /// It will ask once its node has started.
     Wanted,
     Since(Time),
 }

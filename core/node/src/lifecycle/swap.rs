@@ -1,7 +1,7 @@
 //! Servers that were started in place of ZooKeeper's compare their files, and one imports.
 //!
-//! Safety does not rest on the reports staying true: only one provisional cluster can win a
-//! majority, and a server whose ZooKeeper has gone on after an import refuses to join it.
+//! Safety does not depend on the reports staying true: only one provisional cluster can win a
+//! majority, and a server whose ZooKeeper has advanced after an import refuses to join it.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -34,7 +34,7 @@ impl Lifecycle {
         self.settings.stray_data.as_ref().filter(|_| applies)
     }
 
-    /// What this server brings to a swap, until it has met a cluster that does not expect it.
+    /// This server's report for a swap, until it has met a cluster that does not expect it.
     pub(super) fn contribution(&self) -> Option<&Report> {
         let is_free = self.record.state == State::Empty && self.settings.cluster_id.is_none();
         let has_missed_files = self.settings.is_in_data_dir && self.stray_data().is_some();
@@ -82,7 +82,7 @@ impl Lifecycle {
         files.is_some_and(|files| files.observers.contains_key(&self.settings.id))
     }
 
-    /// The voter that is to import, or what is in the way.
+    /// The voter that is to import, or what prevents the import.
     pub(super) fn importer(&self) -> Result<(NodeId, Position), String> {
         let mut reports =
             BTreeMap::from_iter(self.contribution().map(|own| (self.settings.id, own)));
@@ -156,7 +156,7 @@ impl Lifecycle {
     }
 
     /// The import to remember on joining a member's cluster. The server stops if its own ZooKeeper
-    /// has gone on after that import.
+    /// has advanced after that import.
     pub(super) fn import_of(&mut self, peer: &Greeting) -> Result<Option<Import>, String> {
         let Some((own, import)) = self.settings.report().zip(peer.import.as_ref()) else {
             return Ok(None);

@@ -1,5 +1,5 @@
-//! When a mirror takes ZooKeeper's place. The driver follows ZooKeeper, reports what it observes,
-//! and then asks for its next [`Task`].
+//! Decides when a mirror takes over from ZooKeeper. The driver follows ZooKeeper, reports what it
+//! observes, and then asks for its next [`Task`].
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -30,7 +30,7 @@ pub enum Observation {
     /// ZooKeeper's leader has pinged the mirror, which has everything up to `zxid`.
     Ping {
         zxid: u64,
-        /// Whether the leader has given out no later zxid.
+        /// Whether the leader has issued no later zxid.
         is_whole: bool,
         /// Whether it is the first ping on its connection.
         is_first: bool,
@@ -256,7 +256,7 @@ impl Lifecycle {
                 self.take_over.fence = match self.take_over.fence {
                     _ if !is_fenced => Fence::Open,
                     Fence::Closed | Fence::Confirming(_) if is_first => Fence::Confirming(reached),
-                    // Writes that were under way when the ports closed come before the next ping.
+                    // Writes that were in flight when the ports closed come before the next ping.
                     Fence::Confirming(before) if is_whole && before == reached => {
                         return self.switch(zxid);
                     }
@@ -362,7 +362,8 @@ impl Lifecycle {
         obstacles
     }
 
-    /// Past the point of no return, these would only prolong the outage.
+    /// The logins that clients would lose. Past the point of no return they are ignored, because
+    /// they would only prolong the outage.
     fn login_losses(&self, survey: &Survey, node: View<'_>) -> Vec<String> {
         if survey.accepts_login_loss || self.take_over.accepts_login_loss || self.is_switching() {
             return Vec::new();

@@ -1,12 +1,12 @@
-//! ZooKeeper's text for members, as its `reconfig` takes it and `/zookeeper/config` shows it:
-//! `server.3=HOST:PORT:PORT:observer;[CLIENTHOST:]CLIENTPORT`.
+//! ZooKeeper's text format for members, as its `reconfig` accepts it and `/zookeeper/config` shows
+//! it: `server.3=HOST:PORT:PORT:observer;[CLIENTHOST:]CLIENTPORT`.
 //!
 //! ZooKeeper's servers have a second port, for elections. Otterkeeper's members need none, but
-//! ZooKeeper's clients refuse a text in which both ports are equal. Some of those clients also
-//! connect to the addresses after the semicolon instead of those that they were given. So each
-//! client gets a text of its own, made from the one that the znodes hold. There an address for
-//! clients that an operator has named begins with the port for elections: `3888@zk1.example:2181`.
-//! Without one it is only the address that the member listens on.
+//! ZooKeeper's clients refuse a line in which both ports are equal. Some of those clients also
+//! connect to the addresses after the semicolon instead of their configured ones. So each client
+//! gets its own version of the text, derived from the stored one. In the stored text, a client
+//! address that an operator has named starts with the election port: `3888@zk1.example:2181`.
+//! Without that prefix, it is just the address that the member listens on.
 
 use alloc::format;
 use alloc::string::String;
@@ -17,7 +17,7 @@ use crate::base::id::{NodeId, ReplicaId};
 
 /// The client host of a member for which only the port is given, as ZooKeeper writes it.
 const ANYWHERE: &str = "0.0.0.0";
-/// Stands between the port for elections and an address that an operator has named for clients.
+/// Separates the election port from a client address that an operator has named.
 const NAMED: char = '@';
 
 /// The clients that read the text of `/zookeeper/config`.
@@ -106,9 +106,9 @@ pub(crate) fn with_named_clients(text: &str, members: &Configuration) -> String 
     text.split_inclusive([',', '\n']).map(rewrite).collect()
 }
 
-/// Reads a change from the three texts of a `reconfig`, each of which may be empty: the joining
-/// members, the numbers of the leaving members, or all members. With the third, the other two are
-/// ignored. `None` if a text cannot be read.
+/// Reads a change from the three strings of a `reconfig`, each of which may be empty: the joining
+/// members, the IDs of the leaving members, or all members. With the third, the other two are
+/// ignored. `None` if a string cannot be parsed.
 #[must_use]
 pub fn parse(joining: &str, leaving: &str, all: &str) -> Option<Change> {
     let members = |text: &str| -> Option<Vec<Member>> {
@@ -195,7 +195,7 @@ mod tests {
         let all = "server.1=a:1:2:participant;2181\nversion=100";
         let replace = Change::Replace(vec![of(1, "a:1", "0.0.0.0:2181", MemberRole::Voter)]);
         assert_eq!(parse("", "", all), Some(replace.clone()));
-        // ZooKeeper's clients refuse to send both; its servers take them.
+        // ZooKeeper's clients refuse to send both; its servers accept them.
         assert_eq!(parse(joining, "1, nonsense", all), Some(replace));
         let nothing = Change::Incremental {
             joining: Vec::new(),

@@ -21,7 +21,7 @@ pub(super) struct Identities(Arc<List>);
 
 struct List {
     all: Vec<Identity>,
-    /// The same as every write carries them.
+    /// The same list, encoded as it is attached to every write.
     encoded: Vec<u8>,
 }
 
@@ -54,7 +54,7 @@ impl Identities {
         Response::Identities(self.all().iter().map(acl::named).collect())
     }
 
-    /// Adds what an auth request proves. A wrong password is no error, because it makes another
+    /// Adds what an auth request proves. A wrong password is not an error, because it makes another
     /// identity.
     ///
     /// # Errors
@@ -75,7 +75,7 @@ impl Identities {
             }
             // Every connection has its IP address already.
             "ip" => Ok(()),
-            // The handshake has proved it, and ZooKeeper confirms that.
+            // The TLS handshake has proved it already. ZooKeeper also reports success here.
             "x509" if self.all().iter().any(|identity| identity.scheme == scheme) => Ok(()),
             _ => Err(Error::AuthFailed),
         }
@@ -107,7 +107,7 @@ impl Identities {
         Ok(())
     }
 
-    /// Whether the client has proved an identity that the settings demand of all clients.
+    /// Whether the client has proved an identity that the settings require of all clients.
     pub(super) fn suffice(&self, config: &NodeConfig) -> bool {
         let enough = |id: &Identity| config.enforce_auth.contains(&id.scheme);
         config.enforce_auth.is_empty() || self.all().iter().any(enough)

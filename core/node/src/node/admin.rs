@@ -1,4 +1,4 @@
-//! Requests of operators whose end comes in a later step.
+//! Operator requests that complete in a later step.
 
 use alloc::format;
 use alloc::string::String;
@@ -13,7 +13,7 @@ use crate::members::Change;
 use crate::service::command::Mirror;
 
 const CANCELLED: &str = "the change was cancelled or overridden by another one";
-/// The first words of the result of a request that may or may not take effect.
+/// The prefix of the error for a request that may or may not take effect.
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown";
 
 /// Whether the error of an operator's request leaves open if it takes effect.
@@ -31,15 +31,15 @@ fn unknown(cause: &str) -> Result<(), String> {
 /// The tags of requests that wait for `NodeOutput::Done`.
 #[derive(Clone, Default)]
 pub(super) struct PendingAdmin {
-    /// Changes of the members, and of a mirrored ZooKeeper, by the ticket of their command.
+    /// The tags of membership changes and mirrored changes, by the ticket of their command.
     pub(super) changes: LiteMap<u64, u64>,
-    /// What each change of the members asks for, by its ticket.
+    /// What each membership change asks for, by its ticket.
     pub(super) requested_changes: LiteMap<u64, Change>,
 }
 
 impl PendingAdmin {
-    /// Ends the requests whose outcome shows in the state. A node with peers steps often enough for
-    /// this to need no timer.
+    /// Completes the requests whose outcome is visible in the state. A node with peers steps often
+    /// enough that this needs no timer.
     pub(super) fn step(&mut self, clients: &mut Clients, replica: &mut Replica) {
         if self.requested_changes.is_empty() {
             return;
@@ -130,7 +130,7 @@ impl PendingAdmin {
     }
 }
 
-/// Why members could not log the changes of a mirror, if that is so.
+/// Why the members could not log a mirror's changes; `None` if they fit.
 pub(super) fn too_large(request: &Mirror) -> Option<String> {
     let limit_mib = MAX_REQUEST_BYTES as usize >> 20;
     request.changes.iter().find_map(|change| {

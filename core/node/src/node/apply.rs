@@ -36,9 +36,9 @@ enum Decoded<'a> {
 }
 
 impl Node {
-    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go
-    /// out before the reply to its client, so that no client sees new data before the event of its
-    /// watch.
+    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry
+    /// are sent before the reply to its client, so that no client sees new data before the event of
+    /// its watch.
     pub(super) fn apply_committed(&mut self) {
         self.clients.match_watches(&mut self.replica);
         if self.applies_later {
@@ -294,8 +294,8 @@ impl Node {
                 number,
                 result,
             } => {
-                // A follower reports live sessions by messages that may be lost. The write itself
-                // cannot be lost.
+                // A follower's keepalive reports may be lost, but the write itself proves that the
+                // session is alive.
                 replica.touch(session);
                 if matches!(result, Ok(Response::Closed)) {
                     session_ended(session, false, replica);
@@ -318,7 +318,7 @@ impl Node {
         }
     }
 
-    /// A change of the members is in the log and pending. Its request need not be sent again.
+    /// A membership change is in the log and pending. Its request need not be sent again.
     fn change_pending(&mut self, asker: Asker) {
         match asker {
             Asker::Operator(origin) if self.clients.is_own(&origin, &self.replica) => {
@@ -331,8 +331,7 @@ impl Node {
         }
     }
 
-    /// A change of the members has come to its end. The client or the operator that asked for it
-    /// gets the result.
+    /// A membership change has finished. The client or operator that requested it gets the result.
     fn change_ended(&mut self, asker: Asker, result: Result<Response, Error>) {
         let replica = &mut self.replica;
         match asker {

@@ -59,11 +59,11 @@ use crate::service::watch::Watches;
 
 #[derive(Clone)]
 pub(super) struct Clients {
-    /// Drawn at boot, so that a command of an earlier run of this node is not taken for one of this
-    /// run.
+    /// A random ID drawn at boot, so that commands from an earlier run of this node are not
+    /// mistaken for this run's.
     incarnation: u64,
-    /// Number of the last command of this run that has no session yet. The state machine takes each
-    /// number once.
+    /// The last ticket issued in this run. Commands without a session get a ticket, and the state
+    /// machine accepts each ticket once.
     tickets: u64,
     conns: BTreeMap<ConnId, Conn>,
     /// The connection that serves each session.
@@ -90,13 +90,13 @@ pub(super) struct Clients {
     work_before_step: u64,
     /// Replies of this many bytes or more are left to the driver.
     defers_from: Option<usize>,
-    /// The replies that the driver has yet to take, oldest first.
+    /// The replies that the driver has yet to collect, oldest first.
     deferred: VecDeque<(ConnId, Deferred)>,
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
     tree_limit: TreeLimit,
-    /// Memory for the next commands.
+    /// A reused buffer for encoding commands.
     room: BytesMut,
 }
 
@@ -192,7 +192,7 @@ impl Clients {
         }
     }
 
-    /// Takes a request. It is answered at once or in a later step, in its turn.
+    /// Handles a request. It is answered at once or in a later step, in request order.
     pub(super) fn request(
         &mut self,
         conn: ConnId,
@@ -230,7 +230,7 @@ impl Clients {
         }
     }
 
-    /// Takes a request of a client that has a session.
+    /// Handles a request of a client that has a session.
     fn attached_request(
         &mut self,
         conn: ConnId,
@@ -289,7 +289,7 @@ impl Clients {
         self.wait(conn, tag, pending, replica);
     }
 
-    /// Puts a reply that the driver has made after those to earlier requests.
+    /// Queues a reply built by the driver after the replies to earlier requests.
     pub(super) fn ready_reply(
         &mut self,
         conn: ConnId,
@@ -319,7 +319,8 @@ impl Clients {
         self.wait(conn, tag, PendingReply::Ready(reply), replica);
     }
 
-    /// Clients on these connections have read beside the steps, so their sessions are alive.
+    /// Keeps the sessions of these connections alive, because their clients have read between
+    /// steps.
     pub(super) fn touched(&mut self, conns: &[ConnId]) {
         for conn in conns {
             if let Some(client) = self.conns.get(conn)
@@ -387,7 +388,7 @@ impl Clients {
         self.commands.restart_stream();
     }
 
-    /// The leader has taken only this many commands of a stream.
+    /// Handles the leader's report that it has accepted only this many commands of a stream.
     pub(super) fn fill_gap(&mut self, stream: u64, taken: u64) {
         self.commands.fill_gap(stream, taken);
     }

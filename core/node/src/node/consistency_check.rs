@@ -1,4 +1,4 @@
-//! Compares the states of the members. At every so many entries each member sends the others the
+//! Compares the states of the members. At regular indexes (marks), each member sends the others the
 //! digest of its state. A member that differs from a majority halts, so that no client is served
 //! from a wrong state. If no digest has a majority, the right one is unknown, and all members halt.
 
@@ -13,9 +13,9 @@ use crate::base::id::{Index, NodeId};
 use crate::raft::halt::Halt;
 use crate::wire::message::PeerMessage;
 
-/// Under load there are many marks within so many milliseconds, and only the first of them counts.
+/// Under load, many marks fall within this many milliseconds, and only the first of them counts.
 const SPACING_MS: u64 = 100;
-/// Digests of each member that are kept. A member may be behind by so many marks and still be
+/// The number of digests kept per member. A member may lag by this many marks and still be
 /// compared.
 const MARKS: usize = 16;
 
@@ -77,8 +77,7 @@ impl ConsistencyCheck {
         };
         let voters = replica.raft.voters();
         if voters.is_empty() {
-            // A new member applies entries before it gets the one that says which members there
-            // are.
+            // A new member applies entries before it gets the one with the configuration.
             return;
         }
         let mut counts: LiteMap<u64, usize> = LiteMap::new();

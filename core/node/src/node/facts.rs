@@ -41,7 +41,7 @@ pub struct Verdicts {
     pub tree_limit: Option<TreeLimit>,
     /// The clocks that have disagreed for some time.
     pub wrong_clocks: Vec<WrongClock>,
-    /// A peer that has rejected this member's snapshot, and the index of that snapshot.
+    /// The peer that has rejected this member's snapshot, and the index of that snapshot.
     pub complaint: Option<(NodeId, Index)>,
     /// This member's last attempt to give up its leadership because it is unfit.
     pub handover: Option<Handover>,
@@ -118,7 +118,8 @@ impl Node {
         }
     }
 
-    /// Memory is given up only for files without known damage.
+    /// Whether to reload a corrupt state from disk. That is done only if the files have no known
+    /// damage.
     pub(super) fn should_reload(&self) -> bool {
         self.replica.is_corrupt && self.facts.damage == Damage::default()
     }

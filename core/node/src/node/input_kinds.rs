@@ -1,6 +1,6 @@
 //! The kinds of inputs, so that a test can demand that random runs send each of them. A new variant
 //! of [`NodeInput`] does not compile until it is listed here. The same holds for [`RequestKind`],
-//! which tells the requests of clients apart, and has no exceptions.
+//! which distinguishes client requests, and has no exceptions.
 
 use otterkeeper_protocol::internal::{RequestKind, RequestKinds};
 
@@ -62,7 +62,7 @@ impl InputKinds {
         }
     }
 
-    /// Adds the kinds of a request, which a node may have answered beside its steps.
+    /// Adds the kinds of a request, which a node may have answered between its steps.
     pub fn insert_request(&mut self, request: &NodeRequest) {
         self.requests.insert(request);
     }

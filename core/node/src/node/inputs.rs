@@ -198,7 +198,7 @@ impl Node {
         }
     }
 
-    /// Takes an operator's request. Some end here, others in a later step.
+    /// Handles an operator's request. Some complete here, others in a later step.
     fn take_admin(&mut self, tag: u64, request: Admin, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         let result = match request {
@@ -250,8 +250,8 @@ impl Node {
         });
     }
 
-    /// Queues a command that only the current leader may get. By the time of a later one, the
-    /// checks that the request has passed prove nothing.
+    /// Queues a command that only the current leader may receive. Under a later leader, the checks
+    /// that the request has passed may no longer hold.
     fn queue_for_leader(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) {
         if self.replica.raft.leader().is_none() {
             let result = Err(Outage::NoLeader.to_string());

@@ -29,15 +29,15 @@ use crate::wire::message::PeerMessage;
 pub struct Boot {
     /// The last durable term and vote.
     pub vote: Vote,
-    /// A commit index that was written down, or 0.
+    /// A commit index that was stored on disk, or 0.
     pub commit_hint: Index,
-    /// The snapshot in force.
+    /// The current snapshot.
     pub snapshot: Option<SnapshotImage>,
-    /// The entries on disk without a gap. Some may lie at or below the snapshot.
+    /// The entries on disk without a gap. Some may be covered by the snapshot.
     pub log: Vec<Entry>,
 }
 
-/// A whole snapshot as it lies on disk.
+/// A whole snapshot as it is stored on disk.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SnapshotImage {
     /// The entries that the snapshot replaces.
@@ -74,7 +74,7 @@ impl SnapshotImage {
     }
 }
 
-/// The reason why a node cannot start from a [`Boot`]. The text says what to do.
+/// The reason why a node cannot start from a [`Boot`]. The message says what to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BootError(pub String);
 
@@ -121,7 +121,7 @@ pub enum NodeInput {
     Client {
         /// The connection.
         conn: ConnId,
-        /// A number of the driver that comes back with the reply.
+        /// A tag chosen by the driver, which is returned with the reply.
         tag: u64,
         /// The request.
         request: NodeRequest,
@@ -143,7 +143,7 @@ pub enum NodeInput {
     Saved(SaveId),
     /// A request of an operator.
     Admin {
-        /// A number of the driver that comes back in `NodeOutput::Done`.
+        /// A tag chosen by the driver, which is returned in `NodeOutput::Done`.
         tag: u64,
         /// The request.
         wish: Admin,
@@ -153,7 +153,7 @@ pub enum NodeInput {
     ReadyReply {
         /// The connection.
         conn: ConnId,
-        /// A number of the driver that comes back with the reply.
+        /// A tag chosen by the driver, which is returned with the reply.
         tag: u64,
         /// The reply, in a form that only the driver understands.
         reply: Bytes,
@@ -162,7 +162,7 @@ pub enum NodeInput {
     },
     /// The answer to `NodeOutput::Identify`.
     Identified {
-        /// The number of the question.
+        /// The number from `NodeOutput::Identify`.
         question: u64,
         /// The replica id of the server, if it answered and can become this member.
         replica: Option<ReplicaId>,
@@ -179,7 +179,7 @@ pub enum NodeInput {
     FoundingLevel(u32),
     /// An operator asks the leader to raise the feature level. It ends with `NodeOutput::Done`.
     RaiseLevel {
-        /// A number of the driver that comes back in `NodeOutput::Done`.
+        /// A tag chosen by the driver, which is returned in `NodeOutput::Done`.
         tag: u64,
         /// The new level.
         level: u32,
@@ -225,7 +225,7 @@ pub enum NodeInput {
     EarlierPromise(Span),
     /// An administrator ends a session. `NodeOutput::Done` comes once it is no longer renewed.
     EndSession {
-        /// A number of the driver that comes back in `NodeOutput::Done`.
+        /// A tag chosen by the driver, which is returned in `NodeOutput::Done`.
         tag: u64,
         /// The session.
         session: SessionId,
@@ -297,7 +297,7 @@ impl NodeInput {
 /// A request of an operator to a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Admin {
-    /// Take a snapshot now and cut the log, whatever its size.
+    /// Take a snapshot now and compact the log, whatever its size.
     TakeSnapshot,
     /// Campaign at once, as if the election timeout had run out.
     Campaign,
@@ -307,13 +307,13 @@ pub enum Admin {
         /// The member that is to lead; `None` for the voter with the most complete log.
         to: Option<NodeId>,
     },
-    /// Give up the leadership transfer under way.
+    /// Cancel the leadership transfer in progress.
     CancelTransfer,
     /// Change the members. `Done` comes when the new configuration is in force, or when the change
     /// has failed. It needs a leader, and its outcome is unknown if that is lost before the request
     /// is applied.
     Reconfigure(Reconfigure),
-    /// Take over changes of the ZooKeeper that this cluster mirrors. `Done` comes when they are
+    /// Apply changes from the ZooKeeper that this cluster mirrors. `Done` comes when they are
     /// applied here.
     Mirror(Mirror),
 }
@@ -373,7 +373,7 @@ pub enum NodeOutput {
         /// The reason.
         reason: CloseCause,
     },
-    /// An operator's request has come to its end.
+    /// An operator's request has completed.
     Done {
         /// The tag of the request.
         tag: u64,
@@ -384,8 +384,7 @@ pub enum NodeOutput {
     Note(Note),
     /// Stop this member: acknowledged data is missing, or an invariant is broken.
     Halt(Halt),
-    /// It is the turn of a reply that came with `NodeInput::ReadyReply`: send it on the client
-    /// connection.
+    /// A reply from `NodeInput::ReadyReply` is next in order: send it on the client connection.
     ReadyReply {
         /// The connection.
         conn: ConnId,
@@ -399,13 +398,13 @@ pub enum NodeOutput {
     Identify {
         /// A number that comes back with the answer.
         question: u64,
-        /// The number that the server is to have as a member.
+        /// The member ID that the server is to have.
         id: NodeId,
         /// Where the server is reached by other members, as the client wrote it.
         address: String,
     },
-    /// It is the turn of a long reply, which the driver gets from
-    /// [`Node::take_deferred`](super::Node::take_deferred) and builds itself.
+    /// A long reply is next in order. The driver gets it from
+    /// [`Node::take_deferred`](super::Node::take_deferred) and builds it itself.
     DeferredReply {
         /// The connection.
         conn: ConnId,
@@ -415,7 +414,7 @@ pub enum NodeOutput {
 }
 
 /// A part of a snapshot on its way to disk. The parts of a snapshot come in order. The first part
-/// of another snapshot means that the unfinished one is given up.
+/// of another snapshot means that the unfinished one is abandoned.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SavePart {
     /// The snapshot that the part belongs to.
@@ -456,7 +455,7 @@ pub enum Note {
         /// Whether the session expired, rather than being closed by its client.
         expired: bool,
     },
-    /// All sessions got more time, because this node stood still.
+    /// All sessions were extended, because this node was paused.
     StallForgiven {
         /// The additional time in microseconds.
         us: u64,
@@ -482,7 +481,7 @@ pub enum Note {
 pub enum SnapshotStage {
     /// This node has frozen its state for the snapshot.
     Taken,
-    /// The snapshot is durable, and the log was cut.
+    /// The snapshot is durable, and the log was compacted.
     InForce,
     /// A leader has offered the snapshot.
     Offered,

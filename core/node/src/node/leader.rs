@@ -1,5 +1,5 @@
 //! What a node does only while it leads: it ends silent sessions and expired znodes, renews leases,
-//! takes forwarded commands, raises the feature level and changes the members.
+//! accepts forwarded commands, raises the feature level and changes the members.
 
 pub(super) mod auto_join;
 pub(super) mod cleaning;

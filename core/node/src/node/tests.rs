@@ -40,7 +40,7 @@ pub(super) enum Heard {
     Bye(ConnId, CloseReason),
 }
 
-/// The cluster, and the outputs for clients that no test has looked at yet.
+/// The cluster, and the client outputs that no test has examined yet.
 pub(super) struct Alone {
     cluster: TestCluster,
     pub(super) heard: Vec<Heard>,
@@ -100,7 +100,7 @@ impl Alone {
         &mut self.nodes[0]
     }
 
-    /// Starts again as one of these members, with an empty disk. The clock goes on.
+    /// Starts again as one of these members, with an empty disk. The clock keeps running.
     pub(super) fn restart_among(
         &mut self,
         members: Vec<NodeId>,
@@ -204,7 +204,7 @@ impl Alone {
         self.step(vec![NodeInput::ClientGone { conn }]);
     }
 
-    /// The events since the last look, such as `1 NodeCreated /a`.
+    /// The events since the last call, such as `1 NodeCreated /a`.
     pub(super) fn events(&mut self) -> Vec<String> {
         let text = |heard| match heard {
             Heard::Event(conn, event) => Some(format!("{conn} {:?} {}", event.kind, event.path)),
@@ -471,8 +471,8 @@ fn opening(ticket: u64) -> Bytes {
     })
 }
 
-/// An unreadable entry halts every member that applies it, so one member that forwards nonsense
-/// could stop all of them. A leader takes neither an unreadable command nor those after it.
+/// An unreadable entry halts every member that applies it, so one member that forwards garbage
+/// could stop all of them. A leader accepts neither an unreadable command nor those after it.
 #[test]
 fn an_unreadable_forwarded_command_halts_no_member() {
     let cut_short = opening(9).slice(..opening(9).len() - 1);
@@ -489,7 +489,7 @@ fn an_unreadable_forwarded_command_halts_no_member() {
         let ticket = 2 * stream;
         alone.forward(2, stream, 0, vec![opening(ticket), nonsense, opening(9)]);
         assert_eq!(alone.last(), before + 1, "stream {stream}");
-        // The stream goes on in place of the unreadable command.
+        // The stream continues at the position of the unreadable command.
         alone.forward(2, stream, 1, vec![opening(ticket + 1)]);
         assert_eq!(alone.last(), before + 2, "stream {stream}");
         assert_eq!(alone.zxid().0, alone.last());
@@ -512,8 +512,8 @@ fn no_more_streams_are_kept_than_the_limit() {
     for member in 2..100 {
         assert!(taken(&mut alone, member, 7, 0));
     }
-    // The members that were heard last go on. A forgotten one must start again, which makes the
-    // leader forget another.
+    // The members that were heard most recently continue. A forgotten one must start again, which
+    // makes the leader forget another.
     assert!(taken(&mut alone, 98, 7, 1));
     assert!(!taken(&mut alone, 50, 7, 1));
     assert!(!taken(&mut alone, 99, 7, 1));

@@ -23,7 +23,8 @@ pub struct FailedTransfer {
 pub(super) struct Transfers {
     /// The operator's request that waits for the transfer in progress.
     pub(super) tag: Option<u64>,
-    /// Those that timed out after the target was asked to campaign. On slow disks, it may yet win.
+    /// The transfers that timed out after the target was asked to campaign. On slow disks, it may
+    /// yet win.
     late: Vec<Ended>,
     pub(super) failed: Option<FailedTransfer>,
 }

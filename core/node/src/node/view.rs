@@ -20,23 +20,23 @@ use crate::request::{Error, Identity, Reconfig};
 use crate::service::machine::Machine;
 use crate::service::watch::Watches;
 
-/// A look at a node between two steps.
+/// A read-only view of a node between two steps.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     pub(crate) node: &'a Node,
 }
 
 impl Node {
-    /// A look at the node, for the page, metrics and tests. The driver does not decide anything by
-    /// it.
+    /// A read-only view of the node, for the page, metrics and tests. The driver bases no decisions
+    /// on it.
     #[must_use]
     pub fn view(&self) -> View<'_> {
         View { node: self }
     }
 
-    /// Whether this replica may use a link to this node under this number. Both ends of a link ask
-    /// this before they use it. `since` is the other end's [`View::configuration_index`]; 0 for an
-    /// empty node.
+    /// Whether this replica may use a link to this node under this member ID. Both ends of a link
+    /// ask this before they use it. `since` is the other end's [`View::configuration_index`]; 0 for
+    /// an empty node.
     ///
     /// # Errors
     /// The reason, with the remedy.
@@ -46,13 +46,13 @@ impl Node {
 }
 
 impl<'a> View<'a> {
-    /// The number of this member.
+    /// The ID of this member.
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.node.replica.config.id
     }
 
-    /// The latest time of a step.
+    /// The time of the latest step.
     #[must_use]
     pub fn now(&self) -> Time {
         self.node.replica.now
@@ -94,7 +94,7 @@ impl<'a> View<'a> {
         lasting.or(leaderless).or(starting)
     }
 
-    /// The voters in force, in ascending order.
+    /// The current voters, in ascending order.
     #[must_use]
     pub fn voters(&self) -> &'a [NodeId] {
         self.node.replica.raft.voters()
@@ -118,7 +118,7 @@ impl<'a> View<'a> {
         self.node.replica.raft.is_voter()
     }
 
-    /// The random number of this member's data directory.
+    /// The random ID of this member's data directory.
     #[must_use]
     pub fn replica(&self) -> ReplicaId {
         self.node.replica.config.replica
@@ -133,7 +133,7 @@ impl<'a> View<'a> {
             .new_members(conn, request, &self.node.replica)
     }
 
-    /// Whether this replica may use a link to this node under this number, see [`Node::admits`].
+    /// Whether this replica may use a link to this node under this member ID, see [`Node::admits`].
     ///
     /// # Errors
     /// The reason, with the remedy.
@@ -195,7 +195,7 @@ impl<'a> View<'a> {
         self.node.replica.raft.log_bytes_after(index)
     }
 
-    /// The snapshot that replaces the beginning of the log.
+    /// The snapshot that replaces the start of the log.
     #[must_use]
     pub fn snapshot(&self) -> Option<&'a SnapshotMeta> {
         self.node.replica.raft.snapshot()
@@ -214,7 +214,7 @@ impl<'a> View<'a> {
         self.node.replica.raft.heard()
     }
 
-    /// The members that granted a vote or pre-vote in the election under way.
+    /// The members that granted a vote or pre-vote in the election in progress.
     #[must_use]
     pub fn votes(&self) -> Vec<NodeId> {
         self.node.replica.raft.votes()
@@ -338,7 +338,7 @@ impl<'a> View<'a> {
         self.node.members.awaited.clone()
     }
 
-    /// The member that is to take over the leadership, and when the transfer is given up.
+    /// The member that is to take over the leadership, and when the transfer times out.
     #[must_use]
     pub fn transfer(&self) -> Option<(NodeId, Time)> {
         self.node.replica.raft.transferring()
@@ -412,7 +412,7 @@ impl<'a> View<'a> {
         self.node.clients.held_outputs()
     }
 
-    /// Whether a connection has a session, and has proved an identity if the settings demand one.
+    /// Whether a connection has a session, and has proved an identity if the settings require one.
     #[must_use]
     pub fn is_admitted(self, conn: ConnId) -> bool {
         self.node.clients.is_admitted(conn, self.settings())
@@ -444,8 +444,7 @@ impl<'a> View<'a> {
         self.node.clients.views()
     }
 
-    /// The session of a client connection, or 0, and the identities that count for its next
-    /// request.
+    /// The session of a client connection, or 0, and the identities that apply to its next request.
     #[must_use]
     pub fn client(&self, conn: ConnId) -> Option<(SessionId, &'a [Identity])> {
         self.node.clients.client(conn)
@@ -469,7 +468,7 @@ impl<'a> View<'a> {
         &self.node.replica.machine
     }
 
-    /// Whether this member has no leader and serves reads to clients that are content with that.
+    /// Whether this member has no leader and serves reads to clients that accept read-only mode.
     #[must_use]
     pub fn is_read_only(&self) -> bool {
         self.node.clients.is_read_only(&self.node.replica)
@@ -480,7 +479,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// `AuthFailed` if the credentials cannot be used, and `SessionClosedRequireSaslAuth` if the
-    /// settings demand others of all clients.
+    /// settings require other credentials of all clients.
     pub fn identities(
         &self,
         address: &str,

@@ -1,8 +1,8 @@
-//! What of this node's memory is on its disk, and the messages that wait for the rest. A message
-//! leaves only when the facts that it states are durable.
+//! Tracks which of this node's state is on disk, and holds the messages that wait for the rest. A
+//! message is sent only when the facts that it states are durable.
 //!
 //! Each write in flight *claims* an index: once the write is reported, disk and memory are equal up
-//! to there. A claim speaks of the log as it is now, so a truncation lowers it. An example, with
+//! to there. A claim refers to the log as it is now, so a truncation lowers it. An example, with
 //! entries shown by their terms:
 //!
 //! ```text
@@ -43,7 +43,7 @@ pub(super) struct Disk {
     term_in: WriteId,
     /// The write that holds the current vote.
     vote_in: WriteId,
-    /// A snapshot that the next write puts in force.
+    /// A snapshot that the next write makes current.
     cut: Option<Cut>,
     withheld: VecDeque<Withheld>,
     /// Encoded bytes of the withheld messages.
@@ -59,7 +59,7 @@ struct InFlight {
     cut: Option<Cut>,
 }
 
-/// A snapshot to be put in force.
+/// A snapshot that is to become current.
 #[derive(Clone, Debug)]
 pub(super) struct Cut {
     pub(super) meta: SnapshotMeta,
@@ -75,12 +75,13 @@ pub(super) enum Origin {
     Own,
     /// A leader sent the snapshot. It replaces the log.
     Received,
-    /// The snapshot was in force at the start. The log on disk does not fit it and must still go.
+    /// The snapshot was current at start-up. The log on disk does not match it, and must still be
+    /// deleted.
     Booted,
 }
 
-/// The facts that a message states, as the writes and entries that must be durable before it
-/// leaves.
+/// The facts that a message states, as the writes and entries that must be durable before it is
+/// sent.
 #[derive(Clone, Copy)]
 pub(super) struct DurableUpTo {
     write: WriteId,
@@ -138,22 +139,22 @@ impl Disk {
         self.in_flight.len()
     }
 
-    /// States the current term.
+    /// The requirement of a message that states the current term.
     pub(super) fn term(&self) -> DurableUpTo {
         self.facts(self.term_in, Index(0))
     }
 
-    /// States the current term and the vote in it.
+    /// The requirement of a message that states the current term and vote.
     pub(super) fn vote(&self) -> DurableUpTo {
         self.facts(self.vote_in, Index(0))
     }
 
-    /// States the current term, and the log up to `index`.
+    /// The requirement of a message that states the current term, and the log up to `index`.
     pub(super) fn log(&self, index: Index) -> DurableUpTo {
         self.facts(self.term_in, index)
     }
 
-    /// States nothing that must be durable.
+    /// The requirement of a message that states nothing that must be durable.
     pub(super) fn nothing(&self) -> DurableUpTo {
         self.facts(WriteId(0), Index(0))
     }
@@ -225,7 +226,7 @@ impl Disk {
         released
     }
 
-    /// Drops the withheld messages except these.
+    /// Drops the withheld messages for which `keeps` is false.
     pub(super) fn retain_withheld(&mut self, keeps: impl Fn(&Message) -> bool) {
         self.keep(|withheld| keeps(&withheld.message));
     }
@@ -264,7 +265,7 @@ impl Disk {
         )
     }
 
-    /// Has the next write hold the new vote, and the new term if that has changed too.
+    /// Makes the next write include the new vote, and the new term if that has changed too.
     pub(super) fn vote_changed(&mut self, term_changed: bool) {
         self.vote_is_new = true;
         self.vote_in = self.next;
@@ -273,8 +274,8 @@ impl Disk {
         }
     }
 
-    /// Notes that the log has lost its entries from `from` on. What will stand there is not on the
-    /// disk yet.
+    /// Records that the log was truncated from `from` on. The entries that will replace them are
+    /// not on disk yet.
     pub(super) fn truncated(&mut self, from: Index) {
         let kept = from.prev();
         self.durable = self.durable.min(kept);
@@ -293,8 +294,7 @@ impl Disk {
         self.keep(|withheld| withheld.facts.index < from);
     }
 
-    /// Has the next write put a snapshot in force. A snapshot that replaces the log takes
-    /// precedence.
+    /// Makes the next write activate a snapshot. A snapshot that replaces the log takes precedence.
     pub(super) fn cut(&mut self, cut: Cut) {
         let replaces = |cut: &Cut| cut.origin != Origin::Own;
         if replaces(&cut) || !self.cut.as_ref().is_some_and(replaces) {
@@ -302,13 +302,13 @@ impl Disk {
         }
     }
 
-    /// Whether a snapshot is on its way into force. Until then, the log is as long as before.
+    /// Whether a snapshot is being activated. Until that is durable, the log keeps its length.
     pub(super) fn is_cutting(&self) -> bool {
         self.cut.is_some() || self.in_flight.iter().any(|write| write.cut.is_some())
     }
 
     /// Notes that a received snapshot has replaced the log, which ends at `last` and is on the
-    /// disk. Older claims spoke of the log before.
+    /// disk. Older claims referred to the previous log.
     pub(super) fn replaced(&mut self, last: Index) {
         self.durable = last;
         self.handed = last;
@@ -324,7 +324,7 @@ impl Disk {
     }
 
     /// Begins a write that extends the disk's log to `last`. Returns its number, whether it must
-    /// hold the vote, and the snapshot that it puts in force.
+    /// hold the vote, and the snapshot that it activates.
     pub(super) fn begin(&mut self, last: Index, now: Time) -> (WriteId, bool, Option<Cut>) {
         let id = self.next;
         self.next = id.next();
@@ -339,8 +339,8 @@ impl Disk {
         (id, core::mem::take(&mut self.vote_is_new), cut)
     }
 
-    /// Takes the report that every write up to `id` is durable. Returns the snapshots that are in
-    /// force by it.
+    /// Handles the report that every write up to `id` is durable. Returns the snapshots that this
+    /// activates.
     pub(super) fn reported(&mut self, id: WriteId) -> Vec<Cut> {
         let mut cuts = Vec::new();
         while let Some(write) = self.in_flight.pop_front_if(|write| write.id <= id) {

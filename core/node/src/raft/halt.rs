@@ -5,7 +5,7 @@ use core::fmt;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
 
-/// The way back for a member whose data is lost, old or damaged, as the end of a sentence.
+/// The remedy for a member whose data is lost, old or damaged, worded as the end of a sentence.
 pub const REPLACE_MEMBER: &str = "move its data directory aside, start it again, and run `otterkeeper cluster replace` with its ID";
 
 /// What to do about a member whose log has diverged from that of its cluster.
@@ -23,14 +23,14 @@ pub enum Halt {
         /// The term of both.
         term: Term,
     },
-    /// A leader has sent another entry than the one that is committed here.
+    /// A leader has sent an entry that differs from the one committed here.
     CommittedDiffers {
         /// The leader.
         leader: NodeId,
         /// The leader's entry.
         entry: LogId,
     },
-    /// A received snapshot does not fit the log of this node, which leads.
+    /// A received snapshot does not match the log of this node, which leads.
     SnapshotDiffers {
         /// The last entry that the snapshot covers.
         last: LogId,
@@ -54,7 +54,7 @@ pub enum Halt {
         /// The part that could not be read.
         why: String,
     },
-    /// A majority has another state than this replica.
+    /// A majority's state differs from this replica's.
     StateDiffers {
         /// The index of both states.
         index: Index,
@@ -66,7 +66,7 @@ pub enum Halt {
     },
     /// The members in this node's state include no voter.
     NobodyVotes,
-    /// No run leads to the state on the disk.
+    /// The state on disk cannot result from any valid execution.
     Disk(String),
     /// An invariant of the implementation is broken.
     Bug(String),

@@ -8,7 +8,7 @@ use super::{Raft, State};
 use crate::base::id::{Index, Term};
 use crate::config::Flaw;
 
-/// Values that must never fall, as they were after the previous step.
+/// Values that must never decrease, as they were after the previous step.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Mark {
     term: Term,
@@ -19,7 +19,7 @@ impl Raft {
     /// Checks the state after a step.
     ///
     /// # Errors
-    /// A sentence about the first invariant that is broken.
+    /// Describes the first invariant that is broken.
     pub(super) fn check(&mut self) -> Result<(), String> {
         let mark = Mark {
             term: self.vote.term,

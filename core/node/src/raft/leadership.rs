@@ -14,7 +14,7 @@ use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::members::{Configuration, MemberRole};
 
-/// Send times of rounds are kept at most this many times in a heartbeat interval.
+/// At most this many send times of rounds are kept per heartbeat interval.
 const ROUNDS_PER_HEARTBEAT: u64 = 4;
 
 /// The state of a leader in its term.
@@ -73,7 +73,7 @@ impl Leadership {
             let (Ok(at) | Err(at)) = place;
             match place {
                 Err(_) => self.peers.insert(at, Progress::new(*id, next, now)),
-                // The number is a member again, perhaps with another data directory.
+                // The ID belongs to a member again, perhaps with another data directory.
                 Ok(_) if role.is_some() && self.peers[at].removed.is_some() => {
                     self.peers[at] = Progress::new(*id, next, now);
                 }
@@ -141,7 +141,7 @@ impl Leadership {
         }
     }
 
-    /// What each voter has reached: `own` for this leader, else what `of` takes from the peer's
+    /// What each voter has reached: `own` for this leader, else what `of` extracts from the peer's
     /// progress.
     pub(super) fn reached<T: Ord + Copy + Default>(
         &self,

@@ -23,11 +23,11 @@ use crate::members::{Configuration, MemberRole, Step};
 pub(super) struct Membership {
     /// In ascending order of index, never empty.
     list: Vec<Placed>,
-    /// The place of the configuration in force: the last.
+    /// The position in `list` of the configuration in force, which is the last one.
     in_force: usize,
 }
 
-/// A configuration and its place in the log.
+/// A configuration and its index in the log.
 #[derive(Clone, Debug)]
 struct Placed {
     index: Index,
@@ -56,7 +56,7 @@ impl Membership {
         membership
     }
 
-    /// Takes a configuration that the log holds at `index`.
+    /// Adds a configuration that the log holds at `index`.
     pub(super) fn appended(
         &mut self,
         index: Index,
@@ -134,7 +134,7 @@ impl Membership {
         &self.list[self.place(commit)..]
     }
 
-    /// The place of the newest configuration at or below `index`.
+    /// The position in `list` of the newest configuration at or below `index`.
     fn place(&self, index: Index) -> usize {
         let reached = self.list.partition_point(|placed| placed.index <= index);
         reached.max(1) - 1
@@ -174,7 +174,7 @@ impl Raft {
         }
         let is_unfinished =
             self.commit < self.membership.index() || self.configuration().is_joint();
-        // Like any entry, a change could cost the target of a transfer its election.
+        // Like any entry, a change could make the target of a transfer lose its election.
         if is_unfinished || self.refuses_for_transfer() {
             return Err(Unready::UnderWay);
         }
@@ -272,8 +272,8 @@ impl Raft {
         possible.any(|placed| placed.votes(id, replica))
     }
 
-    /// Checks whether this node may exchange messages with a data directory under this member
-    /// number. Both ends of a link check before they use it. `since` is the index of the newest
+    /// Checks whether this node may exchange messages with a data directory under this member ID.
+    /// Both ends of a link check before they use it. `since` is the index of the newest
     /// configuration that the other end knows, or 0.
     ///
     /// # Errors
@@ -288,8 +288,7 @@ impl Raft {
         };
         // A node without a configuration, or with an older one than the other end, cannot judge.
         let is_behind = own.configuration.members().is_empty() || own.index < since;
-        // A removed member must still learn of its removal, as long as no other member has its
-        // number.
+        // A removed member must still learn of its removal, as long as no other member has its ID.
         let was_removed =
             own.configuration.member(id).is_none() && self.membership.list.iter().any(is_it);
         if is_behind || possible.any(is_it) || was_removed {
@@ -344,7 +343,7 @@ impl Raft {
         }
     }
 
-    /// Takes a configuration that was added to the log, by this leader or by another one.
+    /// Adopts a configuration that was added to the log, by this leader or by another one.
     pub(super) fn adopt(
         &mut self,
         index: Index,

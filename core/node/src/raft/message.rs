@@ -168,7 +168,7 @@ pub enum Message {
         /// The follower's last entry at or below `prev` whose term is at most that of `prev`.
         hint: LogId,
     },
-    /// A leader's sign of life. It is never queued behind data.
+    /// A leader's heartbeat. It is never queued after data.
     Heartbeat {
         /// The leader's term.
         term: Term,
@@ -184,10 +184,10 @@ pub enum Message {
         /// The number of the heartbeat round.
         round: u64,
         /// Whether the follower promises to vote for no other candidate within the shortest
-        /// election timeout. Leases rest on this promise.
+        /// election timeout. Leases depend on this promise.
         promised: bool,
     },
-    /// Offers a snapshot, because the entries that the follower needs have left the log.
+    /// Offers a snapshot, because the entries that the follower needs have been compacted.
     SnapshotOffer {
         /// The leader's term.
         term: Term,

@@ -44,7 +44,7 @@ pub enum Note {
         /// The new commit index.
         index: Index,
     },
-    /// An append did not fit the log of this follower.
+    /// An append did not match the log of this follower.
     Refused {
         /// The leader.
         leader: NodeId,
@@ -60,11 +60,11 @@ pub enum Note {
         /// Whether two sets of voters decide.
         joint: bool,
     },
-    /// A leader sends entries to a peer in another way.
+    /// A leader has changed its replication state for a peer.
     Stream {
         /// The peer.
         peer: NodeId,
-        /// The new way.
+        /// The new state.
         state: PeerState,
         /// The reason.
         why: StreamReason,
@@ -114,14 +114,14 @@ pub enum PeerState {
     Snapshot,
 }
 
-/// Why a leader sends entries to a peer in another way.
+/// Why a leader has changed its replication state for a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum StreamReason {
     /// The peer has acknowledged an append, so its log matches the leader's there.
     Agreed,
     /// The link to the peer broke or refused a message.
     Lost,
-    /// The entries that the peer needs have left the log. The snapshot covers them.
+    /// The entries that the peer needs have been compacted. The snapshot covers them.
     Compacted,
 }
 
@@ -158,7 +158,7 @@ pub enum Role {
     PreCandidate,
     /// Asks for votes.
     Candidate,
-    /// Takes proposals and replicates them.
+    /// Accepts proposals and replicates them.
     Leader,
 }
 

@@ -17,9 +17,9 @@ use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::config::Flaw;
 
-/// The read index requests of this node, to one leader after another. Numbers begin at a random
-/// place at each start, so that a late answer to a request from before a restart answers nothing
-/// (compare etcd-io/etcd#20418).
+/// The read index requests of this node, to one leader after another. Their numbers start at a
+/// random value after each restart, so that a late answer to a request from before a restart
+/// answers nothing (compare etcd-io/etcd#20418).
 #[derive(Clone)]
 pub(super) struct ReadIndexRequests {
     /// The last request. Its answer holds for all requests before it.
@@ -115,7 +115,7 @@ impl Raft {
         }
     }
 
-    /// Takes a read index request, which waits for a heartbeat round.
+    /// Handles a read index request, which waits for a heartbeat round.
     pub(super) fn on_read_index(&mut self, from: NodeId, number: u64) {
         // During a lease no round is needed. If the lease ends first, the next heartbeat confirms
         // the request. A follower's request also shows that it was in this term after its reads
@@ -193,7 +193,7 @@ impl Raft {
         }
     }
 
-    /// Takes the leader's answer. An answer that was overtaken by a later one says nothing new.
+    /// Handles the leader's answer. An answer that a later one has overtaken is ignored.
     pub(super) fn on_read_index_reply(&mut self, number: u64, index: Index, out: &mut Vec<Effect>) {
         let ReadIndexRequests {
             asked, answered, ..

@@ -13,11 +13,11 @@ use crate::raft::message::{Entry, SnapshotMeta, Vote};
 pub struct Records {
     /// The term and the vote. They come first, so that no entry is on disk before its term.
     pub vote: Option<Vote>,
-    /// A snapshot that this write puts in force. Its parts are on disk already.
+    /// A snapshot that this write activates. Its parts are on disk already.
     pub snapshot: Option<SnapshotMeta>,
     /// The first entry that is still needed. The log before it may be deleted.
     pub keep_log_from: Option<Index>,
-    /// Whether the entries from `keep_log_from` on are deleted too, because the log does not fit
+    /// Whether the entries from `keep_log_from` on are deleted too, because the log does not match
     /// the received snapshot.
     pub drop_log: bool,
     /// Contiguous entries. They replace all entries that were written before from the first one's

@@ -16,7 +16,7 @@ pub use super::note::PeerState;
 /// The progress of a peer, as its leader knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PeerView {
-    /// The number of the peer.
+    /// The ID of the peer.
     pub id: NodeId,
     /// How entries are sent to the peer.
     pub state: PeerState,
@@ -28,11 +28,11 @@ pub struct PeerView {
     pub inflight: u32,
     /// Encoded bytes of the entries in flight. A probe is not counted.
     pub inflight_bytes: u64,
-    /// When the latest heartbeat round was sent that the peer has answered. Before the first
+    /// The send time of the latest heartbeat round that the peer has answered. Before the first
     /// answer, when it became a peer.
     pub answered: Time,
-    /// When the latest heartbeat round was sent that the peer has answered with a promise, which
-    /// leases rest on.
+    /// The send time of the latest heartbeat round that the peer has answered with a promise.
+    /// Leases depend on it.
     pub promised: Option<Time>,
     /// When the peer was removed from the configuration; `None` for a member.
     pub left: Option<Time>,
@@ -152,7 +152,7 @@ impl Raft {
         self.log.entry(index)
     }
 
-    /// The entries from `index` on that lie in memory together. They can be read while this node
+    /// The entries from `index` on that are contiguous in memory. They can be read while this node
     /// changes.
     pub(crate) fn shared_entries(&self, index: Index) -> SharedEntries {
         self.log.shared_entries(index)
@@ -237,8 +237,8 @@ impl Raft {
         self.snapshot.as_ref()
     }
 
-    /// When the election timer started and when it runs out. For a leader, the same of its quorum
-    /// check.
+    /// When the election timer started and when it runs out. A leader returns the times of its
+    /// quorum check instead.
     #[must_use]
     pub fn election_timer(&self) -> (Time, Time) {
         if self.is_leader() {
@@ -260,7 +260,7 @@ impl Raft {
         }
     }
 
-    /// The members that have granted their vote or pre-vote in the election under way.
+    /// The members that have granted their vote or pre-vote in the election in progress.
     #[must_use]
     pub fn votes(&self) -> Vec<NodeId> {
         match &self.state {

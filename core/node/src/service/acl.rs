@@ -17,7 +17,7 @@ use crate::request::{Acl, Error, Identity};
 /// The scheme of the identity that passes every check. No list can name this scheme.
 pub const SUPER: &str = "super";
 
-/// What an entry takes beside its scheme and its ID, in ZooKeeper's encoding.
+/// The size of an entry in ZooKeeper's encoding, without its scheme and its ID.
 const ENTRY_BYTES: usize = 12;
 
 /// Checks a list and returns the form that is stored: without duplicates, and with an `auth` entry
@@ -116,7 +116,7 @@ pub(crate) const fn is_long(entries: usize) -> bool {
     entries > 16
 }
 
-/// What the long lists permit one client, so that each is checked once.
+/// Caches the results of checking long ACLs for one client, so that each is checked once.
 #[derive(Clone, Default)]
 pub(crate) struct Verdicts {
     /// Sorted by the list's address and the wanted permissions. Holding a list keeps its address
@@ -166,7 +166,7 @@ pub fn masked(list: &[Acl]) -> Vec<Acl> {
     list.iter().map(mask).collect()
 }
 
-/// The name of an identity for people: only the user of a digest, and nothing for the superuser.
+/// The name of an identity for display: only the user of a digest, and nothing for the superuser.
 #[must_use]
 pub fn user(id: &Identity) -> &str {
     match (&*id.scheme, id.id.split_once(':')) {
@@ -195,7 +195,7 @@ pub fn text(list: &[Acl]) -> String {
     list.iter().map(entry).collect::<Vec<_>>().join(",")
 }
 
-/// The opposite of `text`. The letters of the permissions may come in any order.
+/// The inverse of `text`. The letters of the permissions may come in any order.
 #[must_use]
 pub fn parse(text: &str) -> Option<Vec<Acl>> {
     let bit = |letter| LETTERS.iter().find(|(known, _)| *known == letter);
@@ -231,7 +231,8 @@ pub fn read_only() -> Vec<Acl> {
     }]
 }
 
-/// Whether the client authenticated as this identity. An address is only what the socket says.
+/// Whether the client authenticated as this identity. An IP address does not count as
+/// authenticated.
 fn is_proved(id: &Identity) -> bool {
     matches!(&*id.scheme, "digest" | "sasl" | "x509")
 }
@@ -286,7 +287,7 @@ fn is_distinguished_name(id: &str) -> bool {
         .all(|part| matches!(part.split_once('='), Some((key, _)) if !key.trim().is_empty()))
 }
 
-/// An address, and the number of bits that count.
+/// Parses an address and its prefix length.
 fn network(id: &str) -> Option<(IpAddr, u32)> {
     let (address, bits) = match id.split_once('/') {
         Some((address, bits)) => (address, Some(bits)),
@@ -298,7 +299,7 @@ fn network(id: &str) -> Option<(IpAddr, u32)> {
     (bits <= all).then_some((address, bits))
 }
 
-/// Whether an address lies in a network of the same family.
+/// Whether an address is in a network of the same family.
 fn is_within(address: &str, wanted: &str) -> bool {
     let (Ok(address), Some((wanted, bits))) = (address.parse::<IpAddr>(), network(wanted)) else {
         return false;

@@ -20,7 +20,7 @@ use crate::request::{
 };
 use crate::service::stored::StoredStat;
 
-/// A client connection, as the whole cluster names it.
+/// A cluster-wide identifier of a client connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Origin {
     /// The member that serves the connection.
@@ -107,14 +107,13 @@ pub enum LogCommand {
         /// The wanted change.
         request: Reconfigure,
     },
-    /// Gives up the pending change of the members.
+    /// Abandons the pending membership change.
     Abandon {
         /// The index of the entry that asked for the change.
         change: Index,
     },
-    /// Takes over changes of the ZooKeeper that this cluster mirrors. The command runs once for
-    /// each origin. Only the log of a cluster that began as a mirror has it, which is feature
-    /// level 2.
+    /// Applies changes from the ZooKeeper that this cluster mirrors. The command runs once for each
+    /// origin. Only the log of a cluster that began as a mirror has it, which is feature level 2.
     Mirror {
         /// The member that follows ZooKeeper, with a ticket as for `Open`.
         origin: Origin,
@@ -199,15 +198,15 @@ impl LogCommand {
 /// changes hold whole znodes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mirror {
-    /// The changes apply only if `/zookeeper/mirror` has this version, so that two that follow
-    /// ZooKeeper do not mix.
+    /// The changes apply only if `/zookeeper/mirror` has this version, so that changes from two
+    /// members that follow ZooKeeper cannot interleave.
     pub version: i32,
     /// The znodes that have changed, with `/zookeeper/mirror` among them. Without that znode the
-    /// cluster stands on its own.
+    /// cluster is no longer a mirror.
     pub changes: Vec<MirroredChange>,
 }
 
-/// What a znode has become in a mirrored ZooKeeper.
+/// The new state of a znode in a mirrored ZooKeeper.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MirroredChange {
     /// The path of the znode.
@@ -223,7 +222,7 @@ pub struct MirroredZnode {
     pub data: Option<Bytes>,
     /// The access control list; `None` for the one that permits everything.
     pub acl: Option<Vec<Acl>>,
-    /// The rest, as ZooKeeper has it.
+    /// The metadata, as ZooKeeper stores it.
     pub stat: StoredStat,
 }
 
@@ -253,7 +252,7 @@ pub struct ExpiredZnode {
     pub mzxid: Index,
 }
 
-/// A wanted change of the members. Applying it checks the change and makes it pending. The leader
+/// A requested membership change. Applying it checks the change and makes it pending. The leader
 /// then carries the change out, and the reply comes at the end.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reconfigure {
@@ -263,7 +262,7 @@ pub struct Reconfigure {
     pub change: members::Change,
 }
 
-/// The author of a change of the members, who gets the reply.
+/// The requester of a membership change, who gets the reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Asker {
     /// An operator, through a member.
@@ -374,10 +373,10 @@ pub enum Applied {
         /// The result.
         result: Result<Response, Error>,
     },
-    /// A change of the members is pending. The reply comes when the change ends.
+    /// A membership change is pending. The reply comes when the change ends.
     Pending(Asker),
-    /// A change of the members succeeded, was refused, or was given up. A successful reply holds
-    /// the new data of `/zookeeper/config`.
+    /// A membership change succeeded, was refused, or was abandoned. A successful reply holds the
+    /// new data of `/zookeeper/config`.
     Reconfigured {
         /// The author of the change.
         asker: Asker,
@@ -389,7 +388,7 @@ pub enum Applied {
         /// The sessions that ended.
         sessions: Vec<SessionId>,
     },
-    /// Changes of a mirrored ZooKeeper were taken over, or refused.
+    /// Changes from a mirrored ZooKeeper were applied, or refused.
     Mirrored {
         /// The member that follows ZooKeeper.
         origin: Origin,

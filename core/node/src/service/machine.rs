@@ -48,7 +48,7 @@ use transaction::Transaction;
 
 /// The feature level of data that no entry has raised.
 pub(crate) const FIRST_LEVEL: u32 = 1;
-/// Estimated bytes of a listed child beside its name and data.
+/// Estimated bytes of a listed child in addition to its name and data.
 const LISTED: u64 = 80;
 
 /// The replicated state. A clone shares everything and costs next to nothing.
@@ -264,7 +264,7 @@ impl Machine {
             constants.secret = secret;
         }
         self.revoke_imported_passwords();
-        // The marks are redundant now.
+        // The sessions' marks are redundant now.
         self.sessions.clear_marks();
     }
 
@@ -416,8 +416,8 @@ impl Machine {
         Ok(Response::Page { znodes, stat, more })
     }
 
-    /// The session's own ephemeral znodes whose paths begin with this text. As in ZooKeeper, the
-    /// text may end within a path element, and a blank text matches every path.
+    /// The session's own ephemeral znodes whose paths start with this prefix. As in ZooKeeper, the
+    /// prefix may end within a path element, and a blank prefix matches every path.
     fn own_ephemerals(&self, session: SessionId, prefix: &str) -> Vec<String> {
         let prefix = match prefix.trim() {
             "" | "/" => "",
@@ -741,7 +741,7 @@ impl Machine {
     }
 
     /// The session's password: a keyed hash of its id, which every member can check and no client
-    /// can make. `None` before `LogCommand::Init`.
+    /// can forge. `None` before `LogCommand::Init`.
     fn password(&self, session: SessionId, salt: Option<NonZeroU64>) -> Option<Password> {
         self.keyed(session, salt)?
             .finalize()

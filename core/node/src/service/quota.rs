@@ -1,5 +1,5 @@
-//! Quotas as ZooKeeper stores them: the paths of their znodes, their texts, and whether a change
-//! fits.
+//! Quotas as ZooKeeper stores them: the paths of their znodes, their text formats, and whether a
+//! change fits.
 
 #[doc(hidden)]
 pub mod lookup;
@@ -14,7 +14,7 @@ use crate::service::path::QUOTA;
 /// The last element of the znode that holds a quota, below `/zookeeper/quota` and the path of the
 /// subtree.
 const LIMITS: &str = "/zookeeper_limits";
-/// The last element of the znode that holds the usage, beside the quota.
+/// The last element of the znode that holds the usage, a sibling of the quota's znode.
 const STATS: &str = "/zookeeper_stats";
 
 /// The contents of a subtree, its root included.
@@ -47,13 +47,13 @@ pub fn stats_path(path: &str) -> String {
     below(path, STATS)
 }
 
-/// The subtree whose usage the znode at `path` holds, if the path is such a place.
+/// The subtree whose usage the znode at `path` holds, if it is a quota's usage znode.
 #[must_use]
 pub fn of_stats(path: &str) -> Option<&str> {
     of(path, STATS)
 }
 
-/// The subtree whose limits the znode at `path` holds, if the path is such a place.
+/// The subtree whose limits the znode at `path` holds, if it is a quota's limits znode.
 #[must_use]
 pub fn of_limits(path: &str) -> Option<&str> {
     of(path, LIMITS)

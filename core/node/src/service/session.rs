@@ -54,8 +54,8 @@ pub(crate) struct Sessions {
     reply_bytes: u64,
     /// The sum of the sessions' hashes.
     digest: u64,
-    /// Whether the hash of the session at `last_found` is that of an earlier state. Writes in a row
-    /// need only one hash.
+    /// Whether the hash of the session at `last_found` is stale. Consecutive writes of one session
+    /// are then hashed only once.
     is_hash_old: bool,
 }
 
@@ -392,7 +392,7 @@ impl Live {
         self.answers.as_ref().map_or(0, |answers| answers.bytes())
     }
 
-    /// The sum of all sessions' hashes, with the present state of this one in place of that of
+    /// The sum of all sessions' hashes, with this session's current hash replacing its stored
     /// `hash`.
     fn hashed_again(&self, sum: u64) -> u64 {
         sum.wrapping_sub(self.hash).wrapping_add(digest(self))

@@ -14,7 +14,7 @@ pub struct StoredZnode<'a> {
     pub data: Option<&'a [u8]>,
     /// The access control list; `None` for the one that permits everything.
     pub acl: Option<&'a [Acl]>,
-    /// The rest.
+    /// The metadata.
     pub stat: StoredStat,
 }
 
@@ -39,7 +39,7 @@ pub struct StoredStat {
     /// How often the access control list was set.
     pub aversion: i32,
     /// 0, the session of an ephemeral znode, or the mark of a container or of a time to live. The
-    /// id of an imported session can look like the latter: `Znode::mode` tells them apart.
+    /// id of an imported session can look like the latter: `Znode::mode` distinguishes them.
     pub owner: u64,
     /// The number of children.
     pub num_children: u32,

@@ -1,6 +1,6 @@
 //! The znodes: one persistent map, ordered by depth and path, in which the records of adjacent
-//! znodes share a block. Beside the map stand lists of ephemeral znodes by owner and of expirable
-//! znodes, and the access control lists.
+//! znodes share a block. The tree also indexes ephemeral znodes by owner and expirable znodes, and
+//! holds the access control lists.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -35,7 +35,8 @@ use znodes::Znodes;
 
 pub(crate) type Retired = map::Retired<block::Block>;
 
-/// The memory of a znode beside its record, and of an index entry beside its path.
+/// The memory overhead of a znode in addition to its record, and of an index entry in addition to
+/// its path.
 const PER_ZNODE: u64 = 16;
 const PER_INDEX_ENTRY: u64 = 80;
 /// From this length on, it pays to hash the old and the new record of a znode side by side.
@@ -71,7 +72,7 @@ pub struct Tree {
     acls: Acls,
     /// The number of znodes that hold limits of a quota.
     quotas: u64,
-    /// Znodes with a time to live by the millisecond after it, and then containers.
+    /// TTL znodes ordered by their expiry time, followed by containers.
     expirables: Map<Owned>,
     /// How many of them were ever added here. Members do not agree on this.
     expirables_added: u64,
@@ -85,13 +86,13 @@ pub struct Tree {
     record_bytes: u64,
     /// About how much memory `ephemerals` and `expirables` need.
     index_bytes: u64,
-    /// Memory in which a record is put together for hashing. It is empty between changes.
+    /// A scratch buffer in which a record is assembled for hashing. It is empty between changes.
     buffer: Vec<u8>,
     pub(crate) extremes: Extremes,
     pub(crate) flaw: Option<Flaw>,
 }
 
-/// Upper bounds that never fall, so members do not agree on them.
+/// Upper bounds that never decrease, so members do not agree on them.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Extremes {
     /// The depth of any znode.
@@ -129,18 +130,18 @@ impl Tree {
         self.find(path).map(|(_, znode)| znode)
     }
 
-    /// The znode at `path`, and its place.
+    /// The znode at `path`, and its position.
     pub(crate) fn find(&self, path: &str) -> Option<(ZnodePosition, Znode<'_>)> {
         self.znodes.find(path)
     }
 
-    /// Whether the tree is too large for the processor's cache, so that `prefetch` pays.
+    /// Whether the tree is too large for the processor's cache, so that `prefetch` is worthwhile.
     #[doc(hidden)]
     pub const fn is_cold(&self) -> bool {
         self.count() > 100_000
     }
 
-    /// Speeds up the coming accesses to a few znodes, by waiting for their memory together.
+    /// Prefetches a few znodes, so that their cache misses overlap.
     #[doc(hidden)]
     pub fn prefetch<'a>(&self, paths: impl Iterator<Item = &'a str>, is_write: bool) {
         let mut keys = Vec::with_capacity(Self::PREFETCH_BATCH);
@@ -185,7 +186,7 @@ impl Tree {
     ) -> impl Iterator<Item = Znode<'a>> + use<'a> {
         let [start, end] = bounds(path);
         let all = self.znodes.range(key_at(depth, &(start + from)));
-        // One comparison is enough for a block that lies wholly inside.
+        // One comparison is enough for a block that is entirely inside the range.
         let mut is_block_inside = false;
         all.take_while(move |znode| {
             let end = key_at(depth, &end);
@@ -272,7 +273,7 @@ impl Tree {
         }
     }
 
-    /// All znodes below the one at `path`. The znodes of one depth lie together, so each depth is
+    /// All znodes below the one at `path`. The znodes of one depth are adjacent, so each depth is
     /// one range.
     fn below<'a>(&'a self, path: &'a str) -> impl Iterator<Item = Znode<'a>> {
         let top = path::depth(path) as u64;
@@ -319,7 +320,7 @@ impl Tree {
         self.ephemerals_from(owner, "")
     }
 
-    /// The paths of a session's ephemeral znodes, from this text on.
+    /// The paths of a session's ephemeral znodes, from this path on.
     pub(crate) fn ephemerals_from(
         &self,
         owner: SessionId,
@@ -343,7 +344,7 @@ impl Tree {
         hashes.fold(0, u64::wrapping_add) == self.digest && self.acls.is_right()
     }
 
-    /// Changes a znode behind the digest's back, as bad memory would.
+    /// Changes a znode without updating the digest, as bad memory would.
     pub(crate) fn corrupt(&mut self, path: &str) {
         let digest = self.digest;
         let facts = self.get(path).expect("the znode exists").open().0;
@@ -637,7 +638,7 @@ const fn key_at(first: u64, path: &str) -> Key<'_> {
     }
 }
 
-/// The paths below `path` lie between these two strings, because '0' is the byte after the slash.
+/// The paths below `path` sort between these two strings, because '0' is the byte after the slash.
 fn bounds(path: &str) -> [String; 2] {
     let parent = if path == "/" { "" } else { path };
     ["/", "0"].map(|end| [parent, end].concat())

@@ -1,8 +1,8 @@
 //! The watches of the connections of one node. Watches are local to the node and not replicated.
 //!
 //! As in ZooKeeper there are tables for data watches and for child watches; two more tables hold
-//! persistent watches. Each watch lies in two maps: by path, for changes, and by connection, for
-//! the end of a connection.
+//! persistent watches. Each watch is stored in two maps: by path, for changes, and by connection,
+//! for closed connections.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -21,7 +21,8 @@ pub(crate) mod history;
 pub struct Watches {
     by_path: Map<Entry>,
     by_conn: Map<Entry>,
-    /// The number of recursive watches. At 0 a change needs no look at the ancestors of its path.
+    /// The number of recursive watches. If it is 0, a change need not check the ancestors of its
+    /// path.
     recursive: usize,
 }
 

@@ -35,8 +35,8 @@ enum Payload<'a> {
     Membership(Configuration),
 }
 
-/// Reads a message with commands, which `keep` gives their memory. `None` for all others, and for
-/// bytes that are no message.
+/// Decodes a message with commands, using `keep` to store their bytes. Returns `None` for other
+/// messages and for invalid input.
 pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<PeerMessage> {
     let rest = body(format::MESSAGE, bytes).ok()?;
     match rest {
@@ -163,7 +163,7 @@ mod tests {
             prop_assert_eq!(read(&bytes), Some(message));
             let part = &bytes[..cut.index(bytes.len())];
             prop_assert_eq!(read(part), None);
-            // What this reader takes, the types take too, with the same meaning.
+            // Whatever this reader accepts, the derived decoder accepts too, with the same result.
             let mut damaged = bytes.to_vec();
             *wrong.0.get_mut(&mut damaged) = wrong.1;
             if let Some(message) = read(&damaged) {

@@ -1,5 +1,5 @@
-//! Bytes of the commands in the log. Each is written in the oldest version that has it, so that
-//! members of an earlier release can read it.
+//! The encoding of the commands in the log. Each is written in the oldest version that has it, so
+//! that members of an earlier release can read it.
 
 use alloc::vec::Vec;
 use core::slice;
@@ -87,7 +87,7 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
     encoded(format::DIRECTIVE, &stored)
 }
 
-/// The opposite of [`encode_log_command`].
+/// The inverse of [`encode_log_command`].
 ///
 /// # Errors
 /// If the bytes are not a command, or raise the feature level beyond what this version supports.

@@ -50,7 +50,7 @@ use shape::{
 const DEFAULT_TIMEOUT_MS: u32 = 30_000;
 /// The length of a page for a client that does not name one.
 const DEFAULT_PAGE: u32 = 100;
-/// How much of each end remains of a long error message, which quotes the request.
+/// How many bytes to keep at each end of a long error message, which quotes the request.
 const QUOTED_BYTES: usize = 1 << 10;
 
 /// The error of a text that is not a valid request.
@@ -58,7 +58,7 @@ const QUOTED_BYTES: usize = 1 << 10;
 pub struct JsonError {
     /// The id of the request, if it is readable.
     pub id: Option<u64>,
-    /// The mistake, for the author of the request.
+    /// What is wrong, for the author of the request.
     pub message: String,
 }
 
@@ -179,7 +179,7 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             leaving,
             members,
             version,
-            // The server finds the replica ids out.
+            // The server determines the replica IDs.
             met: _,
         }) => {
             let non_empty = |text: &String| (!text.is_empty()).then(|| text.clone());
@@ -219,7 +219,8 @@ pub fn encode_owned_reply(id: u64, reply: Reply) -> String {
     write_reply(id, reply.zxid, answer::owned_outcome(reply.result))
 }
 
-/// Writes the fields of a successful reply about a znode beside its path, as the HTTP API does.
+/// Writes the fields of a successful reply about a znode together with its path, as the HTTP API
+/// does.
 #[doc(hidden)]
 #[must_use]
 pub fn encode_znode(path: &str, zxid: Index, response: Response) -> String {
@@ -336,7 +337,7 @@ pub fn decode_server(text: &str) -> Result<ServerFrame, JsonError> {
     }
 }
 
-/// Serialisation to a string fails only for maps whose keys are no strings, and there are none
+/// Serialisation to a string fails only for maps whose keys are not strings, and there are none
 /// here.
 fn write(value: &impl Serialize) -> String {
     serde_json::to_string(value).unwrap_or_default()
@@ -565,7 +566,7 @@ fn nothing_left(fields: &mut Fields) -> Result<(), String> {
     }
 }
 
-/// Cuts the middle out of a long text.
+/// Cuts the middle out of a long string.
 fn shorten(text: String) -> String {
     if text.len() <= 3 * QUOTED_BYTES {
         return text;

@@ -74,11 +74,11 @@ pub enum PeerMessage {
     Gap {
         /// The number of the stream.
         stream: u64,
-        /// How many of its commands the leader has taken.
+        /// How many of its commands the leader has accepted.
         taken: u64,
     },
-    /// The sender is taking a very long request from a client, and may be silent for a moment while
-    /// it copies that.
+    /// The sender is receiving a very long request from a client, and may be silent for a moment
+    /// while it copies that.
     LongRequest,
     /// A message of a later version, which this one ignores. New variants go above it.
     #[serde(skip)]

@@ -1,4 +1,4 @@
-//! Bytes of what a node writes to its log: entries, votes and configurations.
+//! The encoding of what a node writes to its log: entries, votes and configurations.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -33,7 +33,7 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) {
     encode(format::LOG, entry, out);
 }
 
-/// The opposite of `encode_entry`.
+/// The inverse of `encode_entry`.
 ///
 /// # Errors
 /// If the bytes hold no entry.
@@ -46,7 +46,7 @@ pub fn encode_meta(meta: &SnapshotMeta, out: &mut Vec<u8>) {
     encode(format::LOG, meta, out);
 }
 
-/// The opposite of `encode_meta`.
+/// The inverse of `encode_meta`.
 ///
 /// # Errors
 /// If the bytes hold no description of a snapshot.
@@ -60,7 +60,7 @@ pub fn encode_configuration(configuration: &Configuration) -> Bytes {
     encoded(format::LOG, configuration)
 }
 
-/// The opposite of `encode_configuration`.
+/// The inverse of `encode_configuration`.
 ///
 /// # Errors
 /// If the bytes hold no configuration.
@@ -73,7 +73,7 @@ pub fn encode_vote(vote: &Vote, out: &mut Vec<u8>) {
     encode(format::LOG, vote, out);
 }
 
-/// The opposite of `encode_vote`.
+/// The inverse of `encode_vote`.
 ///
 /// # Errors
 /// If the bytes hold no vote.

@@ -1,4 +1,4 @@
-//! Bytes of the messages between members.
+//! The encoding of the messages between members.
 //!
 //! A member of feature level 1 or 2 cannot decode a new variant. Later messages therefore travel in
 //! an envelope: a `Forward` that continues no stream, which such a member ignores.
@@ -31,7 +31,7 @@ pub fn encode_peer_message(message: &PeerMessage) -> Bytes {
     encoded(MESSAGE, &envelope(seal(message)))
 }
 
-/// The opposite of [`encode_peer_message`].
+/// The inverse of [`encode_peer_message`].
 ///
 /// # Errors
 /// If the bytes are not a message of a known version.

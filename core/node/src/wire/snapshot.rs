@@ -156,7 +156,7 @@ impl Machine {
             Cursor::Znode(key) => Some(key),
             _ => None,
         };
-        // This spares nearly all states the decoding of each record.
+        // Nearly all states have no such session, which avoids decoding each record.
         let has_marked = self.sessions.from(FIRST_TTL_LIKE).next().is_some();
         let (mut znodes, mut buffer) = (self.tree.after(behind).peekable(), Vec::new());
         while let Some(znode) = znodes.next() {

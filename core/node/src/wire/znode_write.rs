@@ -18,8 +18,8 @@ use crate::request::Identity;
 use crate::service::command::WriteRequest;
 use crate::service::znode_write::{ZnodeOp, ZnodeOps, ZnodeWrite};
 
-/// The places of `LogCommand::Write`, `WriteRequest::Op`, `Op::Create` and `Op::Delete` among their
-/// siblings, which postcard writes first.
+/// The variant indexes of `LogCommand::Write`, `WriteRequest::Op`, `Op::Create` and `Op::Delete`,
+/// which postcard writes first.
 const WRITE: u8 = 3;
 const OP: u8 = 0;
 const CREATE: u8 = 0;
@@ -31,10 +31,10 @@ const SHARED_BYTES: usize = 8 << 10;
 const SHARED_BY: usize = 8;
 /// A larger command gets a buffer of its own.
 const LARGE_BYTES: usize = 64 << 10;
-/// The most that the version, the kind and three varints need.
+/// The maximum bytes that the version, the kind and three varints need.
 const HEADER_BYTES: usize = 32;
 
-/// Reads a command that writes znodes. `None` for all others, and for bytes that are no command.
+/// Reads a command that writes znodes. `None` for all others, and for bytes that are not a command.
 /// The identities are found, but not checked.
 pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     let ([session, epoch, number], ids, request) = split(bytes)?;
@@ -74,7 +74,7 @@ fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
     }
     let (session, epoch, number) = (reader.number()?, reader.number()?, reader.number()?);
     let from_ids = reader.0;
-    // Each identity has two texts.
+    // Each identity has two strings.
     for _ in 0..reader.number()?.checked_mul(2)? {
         let length = reader.number()?;
         reader.bytes(length)?;
@@ -94,9 +94,9 @@ pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
     postcard::to_allocvec(ids).unwrap_or_default()
 }
 
-/// Encodes a `LogCommand::Write` at the end of `room`, and takes it from there. Commands that
-/// follow each other share their memory: they also leave the log one after another. `ids` are the
-/// encoded identities of the client. The request must have no extension.
+/// Encodes a `LogCommand::Write` at the end of `room`, and splits it off. Commands that follow each
+/// other share their memory: they also leave the log one after another. `ids` are the encoded
+/// identities of the client. The request must have no extension.
 pub(crate) fn encode_write(
     (session, epoch, number): (SessionId, Index, u64),
     ids: &[u8],
@@ -239,7 +239,7 @@ mod tests {
                 _ => None,
             };
             prop_assert_eq!(written_path(&bytes), single);
-            // What is no command for the one reader is none for the other.
+            // Input that one decoder rejects must be rejected by the other too.
             let part = &bytes[..cut.index(bytes.len())];
             prop_assert!(decode_log_command(part).is_err() && read_znode_write(part).is_none());
         }

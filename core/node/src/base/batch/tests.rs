@@ -15,7 +15,7 @@ const RUN_US: u64 = 10_000_000;
 struct Outcome {
     writes: u64,
     syncs: u64,
-    /// Writes that did not leave in the step in which they came.
+    /// Writes that were not sent in the step in which they arrived.
     delayed: u64,
 }
 

@@ -56,8 +56,8 @@ impl<I: Item> Page<I> {
     }
 
     /// Splits a full page after an insert at `at`. The split is in the middle, or at the new item
-    /// if that is near the end: items that come in ascending order then leave full pages, even if
-    /// a few greater keys are there already.
+    /// if that is near the end: ascending inserts then leave full pages, even if a few greater keys
+    /// already exist.
     pub(super) fn split(&mut self, at: usize) -> Option<Self> {
         if self.items.len() < PAGE {
             return None;
@@ -68,7 +68,7 @@ impl<I: Item> Page<I> {
         for slot in (middle..PAGE).rev() {
             self.trie.remove(slot);
         }
-        // A copy, because an allocator may leave a block that shrinks by half as large as it is.
+        // Reallocate, because an allocator may not release memory when a block shrinks by half.
         *self = self.clone();
         Some(right)
     }

@@ -1,4 +1,4 @@
-//! The map against the standard library's, with clones that must not change.
+//! Compares the map with the standard library's, and checks that clones never change.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

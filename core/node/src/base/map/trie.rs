@@ -1,4 +1,4 @@
-//! The index of a page: a Patricia trie of the bits that tell adjacent keys apart, as in a String
+//! The index of a page: a Patricia trie of the bits that distinguish adjacent keys, as in a String
 //! B-tree (Ferragina and Grossi, 1999).
 //!
 //! The trie stores no keys. A search tests only the bits at its forks, which leads it to the key

@@ -1,7 +1,8 @@
-//! The requests that connections have begun to receive, and have not passed on.
+//! Accounting for requests that connections have started to receive, but have not passed to the
+//! node.
 //!
-//! While they are few, everyone reads. Beyond that, a large request needs a reservation for its
-//! whole length, so that those with one can always finish.
+//! While they use little memory, every connection may read. Beyond that, a large request needs a
+//! reservation for its whole length, so that those with one can always finish.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -11,7 +12,7 @@ use super::{AccountId, Action, Eviction, STALL_LIMIT};
 use crate::base::time::{Span, Time};
 use crate::flow::Limits;
 
-/// How long a large request may stand still while others need its memory.
+/// How long a large request may stall while others need its memory.
 const CONTENDED_STALL_LIMIT: Span = Span::from_ms(2_000);
 const CHECK_EVERY: Span = Span::from_ms(200);
 
@@ -159,7 +160,7 @@ impl Intake {
         self.line.len()
     }
 
-    /// Changes a sender, and keeps the sums right.
+    /// Updates a sender, and keeps the totals consistent.
     fn update(&mut self, id: AccountId, change: impl FnOnce(&mut Sender)) {
         let unreserved = |sender: &Sender| if sender.reserved > 0 { 0 } else { sender.bytes };
         let sender = self.senders.entry(id).or_default();

@@ -1,7 +1,7 @@
-//! The output that the clients of a member have yet to take.
+//! Accounting for the output that a member's clients have not read yet.
 //!
 //! Reads can wait, so a large one starts only when its reply fits the allowance. Events cannot, so
-//! beyond the allowance they cost the connection that is furthest behind.
+//! when they exceed the allowance, the connection that is furthest behind is closed.
 
 #[cfg(test)]
 mod tests;
@@ -27,32 +27,32 @@ const RELAXED_CHECK_EVERY: Span = Span::from_ms(2_000);
 const IDLE_CHECKS: u32 = 15;
 /// A new backlog first fills the client's own buffers, which says nothing about its speed.
 const WARM_UP_CHECKS: u32 = 2;
-/// A client that takes a large reply within this time reads promptly.
+/// A client that reads a large reply within this time reads promptly.
 const PROMPT: Span = Span::from_ms(200);
-/// How long a client may take nothing while memory is short, however busy the link is.
+/// How long a client may read nothing while memory is short, however busy the link is.
 const CONTENDED_STALL_LIMIT: Span = Span::from_ms(10_000);
-/// The same for a download, whatever the memory. There are few, and they hold little.
+/// The stall limit for a download, regardless of memory. Downloads are few, and hold little.
 const DOWNLOAD_STALL_LIMIT: Span = Span::from_ms(60_000);
 
 /// A connection's output after an attempt to write it.
 #[derive(Clone, Copy, Default)]
 pub struct Output {
-    /// The bytes of replies that are left.
+    /// The unsent bytes of replies.
     pub replies: usize,
-    /// The bytes of events that are left.
+    /// The unsent bytes of events.
     pub events: usize,
-    /// The bytes that are ready of an export or a backup, which is made as its client takes it.
+    /// The buffered bytes of an export or a backup, which is produced as its client reads it.
     pub download: usize,
-    /// About the bytes of the large replies that are still to be built.
+    /// The estimated bytes of the large replies that are still to be built.
     pub expected: usize,
-    /// The bytes that the client has taken since the last report.
+    /// The bytes that the client has read since the last report.
     pub taken: usize,
     /// Whether what is left waits for the server, such as for a lease, and not for the client.
     pub awaits_server: bool,
 }
 
 impl Output {
-    /// All bytes that are left.
+    /// All unsent bytes.
     #[must_use]
     pub const fn unsent(&self) -> usize {
         self.replies + self.events + self.download
@@ -64,7 +64,7 @@ struct Reader {
     output: Output,
     /// The bytes of its events that the node holds.
     held: usize,
-    /// What is set aside for a read whose turn has come.
+    /// The bytes reserved for a read that has reached the front of the queue.
     called: usize,
     /// Since when it has had events.
     events_since: Time,
@@ -103,13 +103,14 @@ pub(super) struct Unsent {
     line: WaitingLine,
     /// The session timeouts of the connections on ZooKeeper's protocol that have read.
     timeouts: BTreeMap<AccountId, Span>,
-    /// The connections that took their last large reply promptly.
+    /// The connections that read their last large reply promptly.
     prompt: BTreeSet<AccountId>,
-    /// The one connection that was called ahead of the line.
+    /// The one connection that was allowed to skip the queue.
     urgent: Option<AccountId>,
     /// The bytes of the backlogs that were emptied since the last check.
     delivered: usize,
-    /// Rises with each check at which reads wait beside an idle link, and falls with each other.
+    /// Incremented by each check that finds reads waiting while the link is idle, and decremented
+    /// by any other.
     idle_checks: u32,
     checked_at: Time,
     count_at: Time,
@@ -165,7 +166,8 @@ impl Unsent {
         let is_admitted = if is_called || self.limits.allowance.is_none() {
             true
         } else if own >= self.limits.large || bytes < self.limits.large && own > 0 {
-            // It has something to send, so it gets more only from memory that nobody else wants.
+            // The connection has unsent output, so it gets more memory only if nobody else wants
+            // it.
             let is_modest = own + bytes == self.line.weight_of(own + bytes);
             is_modest && self.line.is_empty() && self.used() + bytes <= self.allowance / 2
         } else {
@@ -190,7 +192,8 @@ impl Unsent {
     }
 
     /// Whether a read should not wait for slow readers: its client is known to read promptly, or
-    /// gives up sooner than one of them. Pongs do not keep every client waiting.
+    /// has a shorter session timeout than one of them. Ping replies do not keep every client from
+    /// giving up.
     fn is_urgent(&self, id: AccountId) -> bool {
         let gives_up_sooner = |own: &Span| {
             let mut slow = self
@@ -365,7 +368,7 @@ impl Unsent {
             } else {
                 stall_limit
             };
-            // Until the last check's report, to allow for a server that was paused itself.
+            // Measure up to the previous check, in case the server itself was paused.
             if self.checked_at >= progress.taken_at + limit {
                 stalled.push(*id);
                 continue;
@@ -380,7 +383,7 @@ impl Unsent {
                     }
                 }
             }
-            // A socket takes bytes in bursts, so ask what the client has acknowledged meanwhile.
+            // A socket accepts bytes in bursts, so ask what the client has acknowledged meanwhile.
             act(*id, Action::Wake);
         }
         for id in stalled {
@@ -455,7 +458,7 @@ impl Unsent {
         replies.sum::<usize>() + self.events + self.downloads
     }
 
-    /// Changes a reader, and keeps the sums right.
+    /// Updates a reader, and keeps the totals consistent.
     fn update(&mut self, id: AccountId, change: impl FnOnce(&mut Reader)) {
         let reader = self.readers.entry(id).or_default();
         self.replies -= self.line.weight_of(reader.replies());

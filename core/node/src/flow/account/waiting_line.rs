@@ -5,7 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use super::AccountId;
 use crate::base::time::{Span, Time};
 
-/// Smaller work passes the line, unless the line has not moved for this long.
+/// Smaller work bypasses the queue, unless the queue has not moved for this long.
 const STANDSTILL: Span = Span::from_ms(1_000);
 
 pub(super) struct WaitingLine {
@@ -17,8 +17,8 @@ pub(super) struct WaitingLine {
     urgent: BTreeSet<u64>,
     last_arrival: u64,
     weight: usize,
-    /// The oldest and the newest waiter alternate. Nobody starves, and a newcomer does not wait
-    /// for all that wait.
+    /// The oldest and the newest waiter are served alternately. Nobody starves, and a newcomer does
+    /// not wait for the whole queue.
     calls_newest: bool,
     moved_at: Time,
 }
@@ -37,17 +37,18 @@ impl WaitingLine {
         }
     }
 
-    /// What this many bytes count as. The cap lets a message of any size fit, one at a time.
+    /// The weight of this many bytes. It is capped, so that a message of any size fits, one at a
+    /// time.
     pub(super) fn weight_of(&self, bytes: usize) -> usize {
         bytes.min(self.limit / 8 * 3)
     }
 
-    /// Work must leave as much room as it takes, so that large work leaves room for smaller work.
+    /// Work fits only if twice its weight is free, so that large work leaves room for smaller work.
     const fn fits(&self, weight: usize, used: usize) -> bool {
         used.saturating_add(2 * weight) <= self.limit
     }
 
-    /// Whether work of this weight may start now. If not, the connection joins the line.
+    /// Whether work of this weight may start now. If not, the connection joins the queue.
     pub(super) fn admits(&mut self, id: AccountId, weight: usize, used: usize, now: Time) -> bool {
         if self.contains(id) {
             return false;

@@ -1,4 +1,4 @@
-//! The connections of one port in one stage, and the order in which others get their places.
+//! The connections of one port in one stage, and the order in which waiters get a slot.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::cmp::Reverse;
@@ -6,8 +6,8 @@ use core::cmp::Reverse;
 use super::{Origin, TicketId};
 use crate::base::time::Time;
 
-/// The last quarter of the places is for origins that hold fewer than this many. Members, probes
-/// and administrators then never wait for the connections of a few other machines.
+/// The last quarter of the slots is for origins that hold fewer than this many. Members, probes and
+/// administrators then never wait for the connections of a few other machines.
 const FEW: usize = 4;
 
 #[derive(Default)]
@@ -16,7 +16,7 @@ struct Group {
     waiters: BTreeSet<TicketId>,
 }
 
-/// The origin with the fewest places goes first, and its newest connection: the older ones are more
+/// The origin with the fewest slots goes first, and its newest connection: the older ones are more
 /// likely to have stalled, or to have been given up.
 type Priority = (usize, Reverse<TicketId>, Origin);
 
@@ -35,7 +35,7 @@ impl Pool {
         self.holders.len()
     }
 
-    /// The connections that have a place, oldest first.
+    /// The connections that hold a slot, oldest first.
     pub(super) fn holders(&self) -> impl Iterator<Item = TicketId> {
         self.holders.iter().copied()
     }
@@ -62,7 +62,7 @@ impl Pool {
         self.update(origin, |group| _ = group.waiters.remove(&id));
     }
 
-    /// Gives the next waiter a place, if there is one for it among `limit`.
+    /// Gives the next waiter a slot, if one of the `limit` slots is available to it.
     pub(super) fn admit_next(&mut self, limit: usize) -> Option<TicketId> {
         let &(held, Reverse(id), origin) = self.queue.first()?;
         let reserved = if held < FEW { 0 } else { limit / 4 };
@@ -74,7 +74,7 @@ impl Pool {
         Some(id)
     }
 
-    /// Changes a group, and keeps the queue right.
+    /// Updates a group, and keeps the queue consistent.
     fn update(&mut self, origin: Origin, change: impl FnOnce(&mut Group)) {
         let priority = |group: &Group| Some((group.held, Reverse(*group.waiters.last()?), origin));
         let group = self.groups.entry(origin).or_default();

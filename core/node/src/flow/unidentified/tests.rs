@@ -38,7 +38,7 @@ impl Server {
             .insert(PORT, Stage::Accepted, origin(host), at(0))
     }
 
-    /// Returns whether a new connection gets a place for its HTTP request at once.
+    /// Returns whether a new connection gets a slot for its HTTP request at once.
     fn connect(&mut self, host: u8, is_plain_request: bool) -> bool {
         let (id, mut has_place) = (self.accept(host), false);
         let next = (Stage::PlainHttp, is_plain_request);

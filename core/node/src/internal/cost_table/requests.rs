@@ -15,9 +15,9 @@ use crate::request::{
     Reconfig, Request, SetWatches, Subject, WatchKind, WatchMode,
 };
 
-/// The requests that a server takes from one connection before it has answered any.
+/// The requests that a server accepts from one connection before it has answered any.
 const PIPELINE: usize = 1_000;
-/// The bytes of a part of a request beside its path, data and ACL.
+/// The bytes of a part of a request in addition to its path, data and ACL.
 const PART_BYTES: usize = 8;
 
 /// The dimensions that an action has, and whether it is run in pairs of them. Kinds that share

@@ -16,7 +16,7 @@ use crate::service::command::{LogCommand, Origin};
 use crate::wire;
 
 impl Clients {
-    /// Takes the first request of a connection.
+    /// Handles the first request of a connection.
     pub(super) fn connect(
         &mut self,
         conn: ConnId,
@@ -83,7 +83,7 @@ impl Clients {
         if let Some(old) = self.serving.remove(&session) {
             self.close(old, CloseCause::Moved, replica);
         }
-        // The client connected before this member knew the level.
+        // The client connected before this member knew the feature level.
         if let Some(conn) = here
             && replica.predates_leases()
         {

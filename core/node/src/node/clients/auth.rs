@@ -1,4 +1,4 @@
-//! Methods of [`Clients`] about proofs of identity.
+//! Methods of [`Clients`] for authentication.
 
 use super::Clients;
 use super::reply_queue::PendingReply;
@@ -8,8 +8,8 @@ use crate::node::replica::Replica;
 use crate::request::{Error, Response};
 
 impl Clients {
-    /// Takes an auth request. The reply keeps its turn, but the identity counts for later requests
-    /// at once.
+    /// Handles an auth request. Its reply stays in request order, but the identity applies to later
+    /// requests immediately.
     pub(super) fn prove(
         &mut self,
         conn: ConnId,

@@ -1,5 +1,5 @@
-//! Methods of [`Clients`] for connections whose events are made as they drain. Their later outputs
-//! wait behind those events.
+//! Methods of [`Clients`] for connections whose events are generated as their output drains. Their
+//! later outputs are queued after those events.
 // See docs/design-rules.md#cost.
 
 use alloc::collections::{BTreeSet, VecDeque};
@@ -13,7 +13,7 @@ use crate::base::time::{Span, Time};
 use crate::node::cause::CloseCause;
 use crate::node::replica::Replica;
 
-/// The least work for one connection, so that its events fill a packet.
+/// The minimum work per connection, so that its events fill a packet.
 const PORTION: u64 = 16;
 /// How soon congested connections are looked at again.
 const PAUSE: Span = Span::from_ms(5);
@@ -71,8 +71,8 @@ impl Clients {
         replica.spent += burst.watchers.len() as u64 / 2;
     }
 
-    /// Counts a new burst. Earlier ones get as much memory as the history, and beyond that the
-    /// connections that still need the oldest are closed.
+    /// Accounts for a new burst. Earlier bursts may use as much memory as the history. Beyond that,
+    /// the connections that still need the oldest one are closed.
     fn count_burst(&mut self, index: Index, bytes: u64, replica: &mut Replica) {
         if self.backlogs.is_empty() {
             self.backlogs = Backlogs::default();

@@ -1,16 +1,17 @@
-//! The commands of this node's clients and operators that wait to be applied, and their way to the
-//! leader.
+//! The commands of this node's clients and operators that wait to be applied, and how they reach
+//! the leader.
 //!
 //! Every change that is asked of this node becomes a command in one queue, in the order of arrival
 //! over all connections. A leader proposes the commands itself; a follower forwards them in a
 //! stream. They stay in the queue until they have been applied here, and only a window of them is
-//! under way at a time. They are sent again, in order and from the oldest on, whenever the leader
+//! in flight at a time. They are sent again, in order and from the oldest on, whenever the leader
 //! changes. If none is applied for a while, the follower asks the leader how much of the stream it
-//! has taken, and repeats the rest. The state machine runs each command once and in order, so a
-//! command that travels twice does no harm.
+//! has accepted, and repeats the rest. The state machine runs each command once and in order, so a
+//! command that is sent twice does no harm.
 //!
-//! A request to change the membership or to end a session is the exception: it was right for the
-//! cluster as it was then. Its command is *bound* to one leader, and is never sent to another.
+//! A request to change the membership or to end a session is the exception: it was checked only
+//! against the cluster's state at that time. Its command is *bound* to one leader, and is never
+//! sent to another.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -37,7 +38,7 @@ pub(super) struct Commands {
     sent_bytes: u64,
     /// The term and the leader that the present stream belongs to.
     target: Option<(Term, NodeId)>,
-    /// Number of the present stream.
+    /// The ID of the current stream.
     stream: u64,
     /// How many commands the present stream has carried.
     carried: u64,
@@ -143,7 +144,8 @@ impl Commands {
         self.restart_from(0);
     }
 
-    /// The leader has taken only this many commands of a stream. A new one begins with the rest.
+    /// Handles the leader's report that it has accepted only this many commands of a stream. A new
+    /// stream resends the rest.
     pub(super) fn fill_gap(&mut self, stream: u64, taken: u64) {
         if stream == self.stream && taken < self.carried {
             let lost = usize::try_from(self.carried - taken).unwrap_or(usize::MAX);
@@ -205,7 +207,7 @@ impl Commands {
         };
     }
 
-    /// Proposes or forwards the commands that the present leader has not got yet.
+    /// Proposes or forwards the commands that the present leader has not received yet.
     pub(super) fn flush(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
         let target = leadership(replica);
         if target != self.target {
@@ -224,8 +226,8 @@ impl Commands {
     /// No command was applied for a while: the leader is slow, or some were lost.
     fn recover(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
         match leader {
-            // An empty message travels after the others, and the leader answers it if it has not
-            // taken them all.
+            // Send an empty message after the others. The leader answers it if it has missed any of
+            // them.
             Some(leader) => {
                 self.send(leader, Vec::new(), replica);
                 self.resend_at = replica.now + replica.config.retry;
@@ -309,7 +311,7 @@ fn leadership(replica: &Replica) -> Option<(Term, NodeId)> {
     Some((replica.raft.term(), replica.raft.leader()?))
 }
 
-/// The bytes of writes that a member may have under way. The windows of all members fit into what a
+/// The bytes of writes that a member may have in flight. The windows of all members fit into what a
 /// leader may have uncommitted, and each fits into the queue of a link.
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;

@@ -26,7 +26,7 @@ impl Confirmations {
         self.confirmed.push_back((number, index));
     }
 
-    /// Lets the reads pass whose read index has been applied.
+    /// Releases the reads whose read index has been applied.
     pub(super) fn applied(&mut self, applied: Index) {
         let is_applied = |(_, index): &mut (u64, Index)| *index <= applied;
         while let Some((number, _)) = self.confirmed.pop_front_if(is_applied) {
@@ -34,7 +34,7 @@ impl Confirmations {
         }
     }
 
-    /// The next connection whose reads have passed.
+    /// The next connection whose reads have been released.
     pub(super) fn next_passed(&mut self) -> Option<ConnId> {
         let passed = self.passed;
         let next = self.waiting.pop_front_if(|(number, _)| *number <= passed);

@@ -16,7 +16,7 @@ pub(super) const NO_GRACE: Span = Span(0);
 #[derive(Clone)]
 pub(super) struct Conn {
     pub(super) address: String,
-    /// The identities that count for the next request.
+    /// The identities that apply to the next request.
     pub(super) ids: Identities,
     pub(super) state: ConnState,
     /// Number of the last write on this attachment.
@@ -40,7 +40,7 @@ pub(super) struct Conn {
 pub(super) enum ConnState {
     /// The client has not asked for a session yet.
     Fresh,
-    /// The command that opens or attaches the session is on its way.
+    /// The command that opens or attaches the session is in flight.
     Attaching {
         tag: u64,
     },
@@ -48,8 +48,8 @@ pub(super) enum ConnState {
         session: SessionId,
         epoch: Index,
     },
-    /// No more requests are taken. Once the earlier ones are answered, the connection is closed for
-    /// this reason.
+    /// No more requests are accepted. Once the earlier ones are answered, the connection is closed
+    /// for this reason.
     Parting {
         session: SessionId,
         epoch: Index,
@@ -59,7 +59,7 @@ pub(super) enum ConnState {
     ReadOnly {
         session: SessionId,
     },
-    /// The client does without a session. It owns nothing, so it needs no lease.
+    /// The client has no session. It owns nothing, so it needs no lease.
     Sessionless,
 }
 
@@ -81,7 +81,7 @@ impl Conn {
         }
     }
 
-    /// Takes no more requests. The connection is closed once the earlier ones are answered.
+    /// Stops accepting requests. The connection is closed once the earlier ones are answered.
     pub(super) fn part(&mut self, reason: CloseCause) {
         let (session, epoch) = match self.state {
             ConnState::Attached { session, epoch } => (session, epoch),

@@ -1,4 +1,4 @@
-//! Replies that the driver builds from a frozen state: long ones while the node goes on, and
+//! Replies that the driver builds from a frozen state: long ones while the node keeps running, and
 //! shorter lists at once, without a copy of each name.
 // See docs/design-rules.md#flow-control.
 
@@ -21,7 +21,7 @@ use crate::service::machine::Machine;
 /// Copying a list of this size costs about as much as one write to a frozen tree.
 const BYTES_PER_FROZEN_WRITE: usize = 64 * flow::NAME_BYTES;
 
-/// A read, and the state at its turn.
+/// A read, and the state that it must be answered from.
 #[derive(Clone)]
 pub struct Deferred {
     machine: Machine,

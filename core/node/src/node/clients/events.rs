@@ -1,5 +1,5 @@
-//! Events that are made only when their connection can take them. The changes behind them are kept
-//! once, for all connections.
+//! Watch events that are generated only when their connection can accept them. The underlying
+//! changes are stored once, for all connections.
 // See docs/design-rules.md#cost.
 
 use alloc::collections::{BTreeMap, BinaryHeap};
@@ -35,7 +35,7 @@ impl Burst {
             .map_or(Index(0), |(cursor, _)| cursor.zxid())
     }
 
-    /// About its memory, with what each connection holds of it.
+    /// Its estimated memory, including the per-connection state.
     pub(super) fn bytes(&self) -> u64 {
         const ITEM_BYTES: usize = 80;
         let changes = self
@@ -131,7 +131,7 @@ impl Events {
         }
     }
 
-    /// Emits events until the work reaches `limit`. Returns whether those were all.
+    /// Emits events until the work reaches `limit`. Returns whether none are left.
     pub(super) fn emit(&mut self, limit: u64, replica: &mut Replica) -> bool {
         while !self.is_empty() && replica.work() < limit {
             self.emit_next(replica);

@@ -24,8 +24,8 @@ use crate::service::watch::{Table, Watches};
 /// The changes of one `create` or `delete`.
 const FEW_CHANGES: usize = 2;
 
-/// An entry whose changes are being matched with watchers. Without any, it is a pause in serving,
-/// after a step has used up its work.
+/// An entry whose changes are being matched with watchers. If it has no changes, it only pauses
+/// serving after a step has used up its work budget.
 #[derive(Clone, Default)]
 pub(super) struct Matching {
     unmatched: VecDeque<(WatchCursor, Change)>,
@@ -100,7 +100,7 @@ impl Clients {
         if self.watches.is_empty() {
             return;
         }
-        // Behind an earlier burst, finished events would pile up.
+        // While an earlier burst is pending, generating events now would only pile them up.
         let is_held_up = changes.len() > FEW_CHANGES && !self.backlogs.is_empty();
         let limit = replica.work() + replica.config.slice_cost().div_ceil(16);
         let mut changes = (1..)

@@ -1,5 +1,6 @@
 //! Methods of [`Clients`] for creates that inherit their ACL. Most get it at once, from this
-//! member's tree. One whose parent may be out of date here is held until that is settled.
+//! member's tree. A create whose parent may be stale here is held until the parent's ACL is
+//! certain.
 
 use bytes::{Bytes, BytesMut};
 
@@ -13,7 +14,7 @@ use crate::service::acl::inheritance::{self, Parents};
 use crate::service::command::WriteRequest;
 use crate::service::tree::Tree;
 
-/// A held write that has yet to get its ACLs.
+/// A held write that still has to inherit its ACLs.
 #[derive(Clone)]
 pub(super) struct Heir {
     request: WriteRequest,
@@ -55,7 +56,7 @@ impl Conn {
 
 impl Heir {
     /// The command of write `number`, once the parents' ACLs are certain. Confirmations up to
-    /// `passed` have come.
+    /// `passed` have arrived.
     pub(super) fn command(
         &mut self,
         (client, number): (&mut Conn, u64),

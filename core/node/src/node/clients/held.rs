@@ -1,7 +1,7 @@
-//! Writes that wait until servers are identified, a membership change is answered, or the ACL that
-//! they inherit is certain.
+//! Writes that wait until servers are identified, a membership change has been answered, or the ACL
+//! that they inherit is certain.
 //!
-//! A client's change of the members names new servers by their addresses, but the log holds replica
+//! A client's membership change names new servers by their addresses, but the log holds replica
 //! ids. So the driver asks each new server first. Until all have answered, the change and the later
 //! writes of its connection are held back, because the writes of a connection are applied in order.
 //!
@@ -29,7 +29,7 @@ pub(super) struct HeldWrites {
     questions: BTreeMap<u64, Question>,
     /// The unanswered membership changes, each by its connection and its number as a write.
     changes: BTreeSet<(ConnId, u64)>,
-    /// Number of the last question.
+    /// The number of the last identification request.
     asked: u64,
     /// Bytes of the held commands.
     bytes: u64,
@@ -45,14 +45,14 @@ struct HeldWrite {
     heir: Option<Heir>,
 }
 
-/// Which replica is to become `member` by write `number` of this connection?
+/// A pending request for the replica ID of `member`, which write `number` of this connection adds.
 #[derive(Clone)]
 struct Question {
     conn: ConnId,
     number: u64,
     member: NodeId,
-    /// What stands for the replica id if the server does not answer; `None` if it then cannot
-    /// become a member.
+    /// The replica ID to use if the server does not answer; `None` if it then cannot become a
+    /// member.
     absent: Option<ReplicaId>,
     until: Time,
 }
@@ -106,8 +106,8 @@ impl HeldWrites {
         });
     }
 
-    /// The number of a question about a held write, and about a new member with what stands for its
-    /// replica id if it does not answer.
+    /// Registers an identification request for a new member of a held write, and returns its
+    /// number. `absent` is the replica ID to use if the server does not answer.
     pub(super) fn ask(
         &mut self,
         conn: ConnId,
@@ -127,7 +127,8 @@ impl HeldWrites {
         self.asked
     }
 
-    /// Takes the answer to a question. Returns the connection whose writes may go on.
+    /// Handles the answer to an identification request. Returns the connection whose writes may
+    /// continue.
     pub(super) fn answer(&mut self, question: u64, replica: Option<ReplicaId>) -> Option<ConnId> {
         let Question {
             conn,
@@ -158,7 +159,7 @@ impl HeldWrites {
     }
 
     /// Takes the first write of a connection that need not be held any longer, with its number.
-    /// `inherit` gives the command of an heir, if that can have its ACLs now.
+    /// `inherit` builds the command of a write that inherits its ACLs, if those are certain by now.
     pub(super) fn release(
         &mut self,
         conn: ConnId,

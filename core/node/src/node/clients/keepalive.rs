@@ -50,7 +50,7 @@ impl Keepalive {
         }
     }
 
-    /// The client of this session was heard.
+    /// Records that the client of this session is alive.
     pub(super) fn touch(&mut self, session: SessionId) {
         self.touched.insert(session);
     }
@@ -81,8 +81,8 @@ impl Keepalive {
         })
     }
 
-    /// Takes the leader's confirmation. Returns the sessions of the report, and the start of their
-    /// leases.
+    /// Handles the leader's confirmation. Returns the sessions of the report, and the start of
+    /// their leases.
     pub(super) fn confirmed(&mut self, number: u64) -> Option<(Vec<SessionId>, Time)> {
         let report = self.open.take_if(|_| number == self.number)?;
         Some((report.sessions, report.since))
@@ -115,7 +115,7 @@ impl Keepalive {
         }
     }
 
-    /// There is a leader at this moment.
+    /// Records that there is a leader now.
     pub(super) fn is_led(&mut self, now: Time) {
         self.led_at = now;
     }

@@ -19,7 +19,8 @@ use crate::node::replica::Replica;
 pub(super) struct Outages {
     /// All connections in the order in which an outage closes them: by their grace period.
     order: BTreeSet<(Span, ConnId)>,
-    /// During an outage, how many sessions were connected when the others were last forgotten.
+    /// During an outage, the number of connected sessions when the disconnected ones were last
+    /// dropped from the report.
     reported: Option<usize>,
     /// How many established connections were closed because of this member's state, by cause.
     disconnected: Vec<(CloseCause, u64)>,
@@ -125,7 +126,7 @@ impl Clients {
         due.filter(|(conn, _)| is_closed(conn)).collect()
     }
 
-    /// Keeps reporting only the sessions that stay, so that a late report prolongs no other.
+    /// Stops reporting disconnected sessions, so that a late report does not extend them.
     fn forget_disconnected_sessions(&mut self) {
         // No session attaches during an outage, so an equal number means that none has left.
         let connected = Some(self.serving.len());

@@ -11,7 +11,7 @@ use crate::service::tree::Tree;
 use crate::wire;
 
 impl WriteRequest {
-    /// Whether it may leave more data behind than there was before.
+    /// Whether it may increase the amount of stored data.
     pub(super) fn stores_data(&self) -> bool {
         self.operations().iter().any(|op| match op {
             Op::Create { .. }

@@ -1,4 +1,4 @@
-//! How many requests the clients of one identity send, so that they take nothing from the others.
+//! Rate limits per identity, so that one identity's clients cannot starve the others.
 
 use super::Clients;
 use crate::base::id::ConnId;
@@ -23,7 +23,7 @@ impl Clients {
         replica: &mut Replica,
     ) -> bool {
         let limit = replica.config.requests_per_second;
-        // What keeps, proves or ends a session is no load.
+        // Requests that keep, authenticate, restore or close a session are exempt.
         let is_free = matches!(
             request,
             NodeRequest::Standard(

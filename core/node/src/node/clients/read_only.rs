@@ -1,5 +1,5 @@
 //! Methods of [`Clients`] for read-only mode: a server that has an outage, or whose cluster mirrors
-//! a ZooKeeper, serves reads to clients that are content with that. Only this node knows their
+//! a ZooKeeper, serves reads to clients that accept read-only mode. Only this node knows their
 //! sessions, which end as soon as the server can do more.
 
 use super::Clients;
@@ -26,7 +26,7 @@ impl Clients {
     ) {
         let session = loop {
             let origin = self.next_origin(replica);
-            // Each run of this node draws from another part of the ids.
+            // Each run of this node uses a different range of IDs.
             let id = SessionId(FIRST | ((origin.incarnation << 32 | origin.ticket) % FIRST));
             if replica.machine.session(id).is_none() {
                 break id;
@@ -46,7 +46,7 @@ impl Clients {
         replica.reply(conn, tag, Ok(response));
     }
 
-    /// Takes a request of a client that is served reads only.
+    /// Handles a request of a client that is served reads only.
     pub(super) fn read_only_request(
         &mut self,
         conn: ConnId,
@@ -124,13 +124,13 @@ impl Clients {
         self.outage(replica).is_some() || replica.machine.is_mirror()
     }
 
-    /// Whether this node serves only reads, to clients that are content with that.
+    /// Whether this node serves only reads, to clients that accept read-only mode.
     pub(in crate::node) fn is_read_only(&self, replica: &Replica) -> bool {
         serves_readers(replica) && self.takes_no_writes(replica)
     }
 }
 
-/// Why a node that takes no writes closes a connection.
+/// Why a node that accepts no writes closes a connection.
 pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseCause {
     match outage {
         None => CloseCause::Mirror,
@@ -144,8 +144,8 @@ pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseC
     }
 }
 
-/// Whether clients that are content with reads are served when this node can do no more. Those of a
-/// mirror always are, so that its znodes can be compared with ZooKeeper's.
+/// Whether clients that accept read-only mode are served during an outage. On a mirror they always
+/// are, so that its znodes can be compared with ZooKeeper's.
 pub(super) fn serves_readers(replica: &Replica) -> bool {
     (replica.config.read_only_mode || replica.machine.is_mirror())
         && replica.barred.is_none()

@@ -1,4 +1,4 @@
-//! Methods of [`Clients`] that answer requests, each in its turn or beside the steps.
+//! Methods of [`Clients`] that answer requests, either in request order or between steps.
 
 use alloc::vec::Vec;
 use core::slice;
@@ -118,7 +118,7 @@ impl Clients {
         conn: ConnId,
         replica: &Replica,
     ) -> Option<(SessionId, &[Identity])> {
-        // Each request must be counted where there is a limit.
+        // With a rate limit, each request must go through a step to be counted.
         let is_counted = 0 < replica.config.requests_per_second;
         if is_counted || replica.halted || self.is_matching() {
             return None;
@@ -133,7 +133,7 @@ impl Clients {
         is_served.then(|| (session, client.ids.all()))
     }
 
-    /// Puts a request in line, and answers what can be answered.
+    /// Queues a request, and answers all that are ready.
     pub(super) fn wait(
         &mut self,
         conn: ConnId,

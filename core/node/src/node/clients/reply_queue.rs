@@ -1,4 +1,4 @@
-//! The order of replies on a connection. Each request waits in line until all earlier ones are
+//! The order of replies on a connection. Each request is queued until all earlier ones are
 //! answered: a write until it is applied, a linearizable read until its read index is confirmed,
 //! and all others until they are first.
 
@@ -38,8 +38,8 @@ pub(super) enum PendingReply {
     Ping,
     /// The result is known, and the reply shows the state at the time when it is sent.
     Known(Result<Response, Failure>),
-    /// The reply is complete. This is also how a write waits that was applied while a change of the
-    /// members before it was pending.
+    /// The reply is complete. This is also how a write waits that was applied while a membership
+    /// change before it was pending.
     Answered(Reply, Option<RefusalCause>),
     /// The driver has made the reply.
     Ready(Bytes),
@@ -47,7 +47,7 @@ pub(super) enum PendingReply {
 
 impl PendingReply {
     /// Whether the request can be answered once it is first. Confirmations up to `passed` have
-    /// come.
+    /// arrived.
     const fn is_ready(&self, passed: u64) -> bool {
         match self {
             Self::Write(_) => false,
@@ -84,13 +84,13 @@ impl ReplyQueue {
         self.0.push_back((tag, pending));
     }
 
-    /// Makes a request the first again.
+    /// Puts a request back at the front of the queue.
     pub(super) fn put_back(&mut self, tag: u64, pending: PendingReply) {
         self.0.push_front((tag, pending));
     }
 
     /// Takes the first request with its tag, if it can be answered. Confirmations up to `passed`
-    /// have come.
+    /// have arrived.
     pub(super) fn next(&mut self, passed: u64) -> Option<(u64, PendingReply)> {
         self.0.pop_front_if(|(_, pending)| pending.is_ready(passed))
     }

@@ -1,5 +1,5 @@
 //! Methods of [`Clients`] for session leases: a session gets no reply or event unless the leader
-//! has recently confirmed that it lives.
+//! has recently confirmed that it is alive.
 // See docs/design-rules.md#session-leases.
 
 use alloc::boxed::Box;
@@ -22,10 +22,10 @@ use crate::wire::message::PeerMessage;
 const HELD_OUTPUTS: usize = 100_000;
 /// The work for the last events of a connection that its client closes. The rest are dropped.
 const LAST_EVENTS_COST: u64 = 256;
-/// About the memory of a held event beside its path.
+/// The estimated memory of a held event, without its path.
 const EVENT_BYTES: usize = 128;
 
-/// Until when a connection may send, and what waits for more time.
+/// Until when a connection may send, and the outputs that wait for a renewal.
 #[derive(Clone)]
 pub(super) struct Lease {
     /// `Time::NEVER` for a connection that needs no lease.
@@ -33,11 +33,11 @@ pub(super) struct Lease {
     held: VecDeque<Held>,
 }
 
-/// It is small, because many connections may each hold many bursts.
+/// A held output. It is kept small, because many connections may each hold many bursts.
 #[derive(Clone)]
 enum Held {
     Output(Box<NodeOutput>),
-    /// A burst whose turn has not come, and who the client was at its time.
+    /// A burst that has not been sent yet, and the client's identities when it happened.
     Burst(Arc<Burst>, Identities),
     Events(Box<Events>),
 }
@@ -92,7 +92,7 @@ impl Lease {
     }
 }
 
-/// The connection that an output says something to.
+/// The connection that an output is addressed to.
 const fn receiver(output: &NodeOutput) -> Option<ConnId> {
     match output {
         NodeOutput::Reply { conn, .. }
@@ -108,8 +108,8 @@ impl Clients {
         self.checked = replica.out.len();
         self.work_before_step = replica.work();
         self.stale_watches.begin_step(&mut self.watches);
-        // Not when a connection is closed, because the driver may still get replies for it from
-        // that step.
+        // This is not done when a connection closes, because the driver may still collect its
+        // replies from that step.
         let conns = &self.conns;
         self.deferred.retain(|(conn, _)| conns.contains_key(conn));
     }
@@ -179,7 +179,7 @@ impl Clients {
     }
 
     /// Sends what a connection with a lease has held back, with at most this much work for events
-    /// that are still to be made. Returns whether that was all.
+    /// that are still to be made. Returns whether nothing is left.
     pub(super) fn release(&mut self, conn: ConnId, work: u64, replica: &mut Replica) -> bool {
         // Outputs of this step must queue behind those that are held already.
         self.hold_unleased(replica);
@@ -267,7 +267,7 @@ impl Clients {
                 && client.asked_at <= since
             {
                 if refused.binary_search(&session).is_ok() {
-                    // The removal of its mark may still be on the way to the disks.
+                    // The entry that removes its silence mark may not be durable yet.
                     if !replica.machine.sessions.is_revoked(session) {
                         self.keepalive.touch(session);
                     }

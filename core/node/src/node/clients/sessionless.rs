@@ -61,8 +61,8 @@ impl Clients {
         self.wait(conn, tag, pending, replica);
     }
 
-    /// Queues the command of a write whose turn it is. It gets its ticket only now, because the
-    /// state machine drops a command that a higher ticket has overtaken.
+    /// Queues the command of a write that has reached the front of its queue. It gets its ticket
+    /// only now, because the state machine drops a command that a higher ticket has overtaken.
     pub(super) fn propose_sessionless(
         &mut self,
         (conn, tag): (ConnId, u64),

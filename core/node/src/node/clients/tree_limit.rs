@@ -19,9 +19,9 @@ use crate::service::tree::Tree;
 
 /// The most bytes of paths, data and ACLs that one write may take from the reserve.
 const SMALL_BYTES: usize = 1_024;
-/// The reserve has a slot of each kind for each so many bytes of the limit.
+/// The reserve has one slot of each kind per this many bytes of the limit.
 const BYTES_PER_SLOT: u64 = 16 * SMALL_BYTES as u64;
-/// One session's share of the slots, so that a runaway leaves some for the others.
+/// One session's share of the slots, so that a runaway client leaves some for the others.
 const SLOTS_PER_SESSION: usize = 64;
 /// Looking for freed slots visits every borrower, so refused clients cannot force it more often.
 const RECOUNT_EVERY: Span = Span::from_ms(100);
@@ -36,7 +36,7 @@ pub(super) struct TreeLimit {
 
 /// Room beyond the limit. It counts from the moment when the tree became full, so it is there even
 /// if writes in flight, or a lowered limit, have left the tree far above that. Each [`Purpose`] has
-/// its own part, so that a runaway of one kind starves no other.
+/// its own part, so that runaway writes of one kind do not starve the others.
 #[derive(Clone)]
 pub(super) struct Reserve {
     slots: usize,
@@ -73,7 +73,7 @@ pub(super) struct Growth {
 #[derive(Clone, Copy)]
 enum Purpose {
     Ephemeral,
-    /// An ACL or a quota, which may stop the runaway.
+    /// An ACL or a quota, which may stop a runaway client.
     Guard,
     /// An empty znode, such as the parent of a lock.
     Parent,
@@ -175,7 +175,8 @@ impl Reserve {
 }
 
 impl Loan {
-    /// Any beyond the session's share were accepted before the tree was full.
+    /// How many of a session's ephemeral znodes count against the reserve. Any beyond its share
+    /// were accepted before the tree was full.
     fn ephemerals(&self, owned: usize) -> usize {
         owned
             .saturating_sub(self.ephemerals_before)
@@ -213,7 +214,7 @@ impl Growth {
 
     fn create(&mut self, path: &str, len: usize, acl: &[Acl], mode: CreateMode, tree: &Tree) {
         let is_sequential = mode.is_sequential();
-        // Clients that make sure of a path expect `NodeExists`.
+        // Clients that ensure that a path exists expect `NodeExists`.
         let exists = !is_sequential && data_len(path, tree).is_some_and(|old| old >= len);
         if exists && self.deleted.is_empty() {
             return;

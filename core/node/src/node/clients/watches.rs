@@ -22,7 +22,7 @@ use crate::service::watch::Watches;
 /// The most watches of one request that are restored at once.
 const SLICE: usize = 1_000;
 /// The work of restoring a one-shot watch, besides its path. It reads the znode and two indexes,
-/// which a herd's watches make too large for the CPU's caches.
+/// which many clients' watches make too large for the CPU's caches.
 const ONE_SHOT_COST: u64 = 3;
 
 fn cursor(zxid: Index, seen: Option<u32>) -> WatchCursor {
@@ -259,7 +259,7 @@ impl Clients {
         }
     }
 
-    /// Sends events for the changes after `since` that these watches would have heard. Returns
+    /// Sends events for the changes after `since` that these watches would have reported. Returns
     /// false if the history does not reach so far back.
     fn replay(
         &mut self,

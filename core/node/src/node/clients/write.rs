@@ -21,12 +21,12 @@ use crate::request::{Error, Reconfig, Reply, Response};
 use crate::service::acl;
 use crate::service::command::WriteRequest;
 
-/// Bytes that a command has beside the request and the identities.
+/// The bytes of a command in addition to the request and the identities.
 const BESIDE_REQUEST: usize = 256;
-/// What the `auth` entries of one write may become. Each stands for all of the client's identities,
-/// so a short request could otherwise fill the memory of every member.
+/// The maximum size to which the `auth` entries of one write may expand. Each expands to all of the
+/// client's identities, so a short request could otherwise fill the memory of every member.
 const EXPANDED_ACL_BYTES: usize = 4 << 20;
-/// Servers that one request can have identified.
+/// The maximum number of servers that one request can ask to identify.
 const NEW_MEMBERS: usize = 8;
 
 /// Whether a request of this length exceeds a limit. Only data may make it long: a million
@@ -37,7 +37,7 @@ fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool
     (replica.config.request_limit() as usize) < length || short < length && short < beside_data()
 }
 
-/// Checks the limits on the length of a write's command, beside `pending` bytes of others.
+/// Checks the limits on the length of a write's command, given `pending` bytes of other commands.
 pub(super) fn check_command(
     request: &WriteRequest,
     command: &Bytes,
@@ -101,9 +101,8 @@ impl Clients {
         }
     }
 
-    /// Takes a request for other members. New servers are identified first, if the client may
-    /// change the members. As in ZooKeeper, a server that will not vote may become a member before
-    /// it runs.
+    /// Handles a membership change. New servers are identified first, if the client may change the
+    /// members. As in ZooKeeper, a server that will not vote may become a member before it runs.
     pub(super) fn reconfig(
         &mut self,
         conn: ConnId,
@@ -178,7 +177,7 @@ impl Clients {
         }
     }
 
-    /// The driver has identified a server, or has failed to. Writes that waited for this go on.
+    /// The driver has identified a server, or has failed to. Writes that waited for this continue.
     pub(in crate::node) fn server_identified(
         &mut self,
         question: u64,

@@ -43,7 +43,7 @@ fn write(cluster: &mut TestCluster, times: usize) {
     (0..times).for_each(|_| write_at_once(cluster, 1));
 }
 
-/// Changes the state of one node beside its log.
+/// Changes the state of one node without a log entry.
 fn corrupt(cluster: &mut TestCluster, member: usize) {
     let number = member as u64 + 7;
     let open = LogCommand::Open {

@@ -7,8 +7,8 @@ use super::PeerReport;
 use crate::base::id::NodeId;
 use crate::node::replica::Replica;
 
-/// Reports in a row after which a clock is wrong. A member that was suspended tells an old time at
-/// first.
+/// The number of consecutive reports after which a clock counts as wrong. A member that was
+/// suspended reports an old time at first.
 const WRONG_AFTER: u32 = 5;
 /// The difference up to which two clocks agree, in microseconds.
 const TOLERANCE: u64 = 10_000_000;
@@ -23,7 +23,7 @@ type Offset = (NodeId, i64);
 pub struct WrongClock {
     /// Whose clock it is.
     pub member: NodeId,
-    /// In microseconds.
+    /// How far the clock is ahead, in microseconds.
     pub ahead: i64,
     /// Whether a majority agrees on the time. Otherwise, this member's clock may be the wrong one.
     pub is_outvoted: bool,

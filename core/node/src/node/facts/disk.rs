@@ -1,5 +1,5 @@
-//! Room on the members' disks. Clients may add no data while fewer than a majority of the voters
-//! have room, so that no disk fills up. Reads, deletes and sessions continue.
+//! Free space on the members' disks. Clients may add no data while fewer than a majority of the
+//! voters have room, so that no disk fills up. Reads, deletes and sessions continue.
 
 use super::{DiskSpace, Facts};
 use crate::base::time::{Span, Time};
@@ -8,7 +8,7 @@ use crate::node::replica::Replica;
 /// For how long the reserve must stay free to end a shortage, if little else is: five reports.
 const STEADY: Span = Span::from_ms(4_500);
 
-/// Decides when a shortage is over, so that a member does not change its mind every second.
+/// Adds hysteresis to the end of a shortage, so that the verdict does not flap every second.
 #[derive(Clone, Default)]
 pub(super) struct Shortage {
     ends_at: Time,
@@ -35,7 +35,7 @@ impl Shortage {
 }
 
 impl Facts {
-    /// Whether so many voters lack room that the rest is no majority. Unreachable ones count as
+    /// Whether so many voters lack room that the rest is not a majority. Unreachable ones count as
     /// they last reported, because a lost majority is not a full disk.
     pub(super) fn is_room_short(&self, replica: &Replica) -> bool {
         let voters = || replica.raft.configuration().voters();

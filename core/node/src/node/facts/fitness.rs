@@ -1,5 +1,5 @@
-//! The one list of reasons why a member is unfit. The choice of a successor and `may-stop` each
-//! take theirs from it.
+//! The one list of reasons why a member is unfit. The choice of a successor and `may-stop` both use
+//! it.
 // See docs/design-rules.md#facts.
 
 use alloc::vec::Vec;

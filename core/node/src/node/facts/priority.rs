@@ -14,7 +14,7 @@ use crate::node::{Candidacy, Node};
 use crate::raft::Effect;
 use crate::raft::note::TransferEnd;
 
-/// A candidacy is repeated every second, and proves nothing after this time.
+/// A candidacy is repeated every second, and expires after this time.
 const VALID_FOR: Span = Span::from_ms(2_500);
 /// How long a voter must be eligible without a break.
 const STEADY_FOR: Span = Span::from_ms(5_000);
@@ -163,7 +163,7 @@ impl Node {
         priorities.candidates = candidates;
         priorities.reviewed_commit = replica.raft.commit();
 
-        // A new leader would have to start the rounds of a joining member again.
+        // A new leader would have to start the catch-up rounds of a joining member again.
         let is_changing_members = replica.machine.members().pending().is_some();
         if !is_changing_members
             && let Some(to) = priorities.best_candidate(now)

@@ -17,7 +17,7 @@ pub struct DiskSpace {
     pub reusable: u64,
     /// What must stay free, in addition to the space for the next snapshot.
     pub reserve: u64,
-    /// The file of the snapshot in force.
+    /// The size of the current snapshot's file.
     pub snapshot_file: u64,
 }
 
@@ -54,7 +54,7 @@ pub struct PeerReport {
 }
 
 impl PeerReport {
-    /// The report of a peer that has said nothing.
+    /// The report of a peer that has not reported yet.
     #[must_use]
     pub const fn new(id: NodeId) -> Self {
         Self {

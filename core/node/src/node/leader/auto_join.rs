@@ -1,5 +1,5 @@
-//! Decides whether a leader may take in an empty server without an operator. The driver
-//! finds and authenticates such servers.
+//! Decides whether a leader may add an empty server without an operator. The driver finds and
+//! authenticates such servers.
 // See docs/design-rules.md#auto-join.
 
 use alloc::vec::Vec;
@@ -11,16 +11,16 @@ use crate::members::{Change, Member};
 use crate::node::View;
 use crate::service::command::Reconfigure;
 
-/// Why a leader does not take in an empty server by itself, or not yet.
+/// Why a leader does not add an empty server by itself, or not yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Objection {
-    /// This member does not lead, or another change is under way.
+    /// This member does not lead, or another change is in progress.
     Busy,
     /// The server is a member already.
     Member,
-    /// An operator has removed the member with this number.
+    /// An operator has removed the member with this ID.
     Removed,
-    /// The member with this number has not been silent for long enough.
+    /// The member with this ID has not been silent for long enough.
     NotSilent,
     /// A majority of the voters has not answered lately.
     NoQuorum,
@@ -42,8 +42,8 @@ impl fmt::Display for Objection {
 
 impl View<'_> {
     /// The change that adds `applicant` in the role that it asks for, or swaps it in for the member
-    /// with its number once that member has not answered this leader for `silence`. Like every
-    /// change, it begins with the new replica as a learner.
+    /// with its ID once that member has not answered this leader for `silence`. Like every change,
+    /// it begins with the new replica as a learner.
     ///
     /// # Errors
     /// Why the applicant must wait.

@@ -8,14 +8,14 @@ use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
 use crate::service::machine::{Cursor, Search, Slice};
 
-/// Znodes looked at in one step, and so the most that one entry removes.
+/// The number of znodes examined in one step, and so the maximum that one entry removes.
 const SLICE: usize = 1_000;
 /// The pause after a slice that led to no entry, and so has nothing else to wait for.
 const PAUSE: Span = Span::from_ms(10);
 /// The least time between two rounds for znodes with a time to live.
 const TTL_PAUSE: Span = Span::from_ms(500);
 
-/// How far the leader has looked, and when it goes on.
+/// The leader's progress in looking for expired znodes, and when it continues.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Cleaning {
     /// The earliest time for the next slice.
@@ -34,8 +34,8 @@ struct Round {
     has_containers: bool,
     /// The entry of the previous slice.
     proposed: Option<Index>,
-    /// The round is outrun once `Tree::expirables_added` reaches this. Looking at two znodes allows
-    /// clients to add one, so every round ends.
+    /// Clients have outrun the round once `Tree::expirables_added` reaches this value. It grows by
+    /// one for every two znodes examined, so every round ends.
     outrun_at: u64,
 }
 
@@ -44,7 +44,8 @@ impl Round {
         replica.machine.tree().expirables_added() >= self.outrun_at
     }
 
-    /// One slice at a time leaves room for clients, unless they create znodes faster than that.
+    /// Whether to wait until the previous slice's entry is applied. That leaves room for clients,
+    /// unless they create znodes faster than the round removes them.
     fn waits_for_entry(&self, replica: &Replica) -> bool {
         self.proposed
             .is_some_and(|index| replica.applied.index < index)
@@ -118,7 +119,7 @@ impl Cleaning {
         if replica.config.has_planted_bug(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
-        // After an outage, a znode has its time to live again, up to the interval of the checks.
+        // After an outage, a znode gets its full TTL again, up to the check interval.
         let served = self.outage_end.map(|end| replica.now.since(end));
         let served = served.filter(|served| *served < replica.config.container_check);
         let search = Search {

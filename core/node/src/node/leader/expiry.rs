@@ -1,6 +1,6 @@
-//! The end of silent sessions. A leader lets a session expire by a log entry, and proposes it only
+//! Expiry of silent sessions. A leader lets a session expire by a log entry, and proposes it only
 //! after a majority has confirmed that this node still leads. Time in which the leader's process
-//! stood still does not count against sessions, because it could hear no keepalives.
+//! was paused does not count against sessions, because it could hear no keepalives.
 
 use alloc::vec::Vec;
 
@@ -12,13 +12,13 @@ use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
 
-/// A step this much later than its deadline means that the process stood still.
+/// A step this much later than its deadline means that the process was paused.
 pub(in crate::node) const LATE: Span = Span::from_ms(100);
 
 /// The most encoded bytes of one session in the command that lets it expire.
 pub(super) const SESSION_BYTES: usize = 30;
-/// The ephemeral znodes after which one entry takes no further session. Each deletion is an event
-/// for every watcher, and an entry is applied in one piece.
+/// One entry takes no further session once it has this many ephemeral znodes. Each deletion is an
+/// event for every watcher, and an entry is applied in one piece.
 const EPHEMERALS: usize = 64;
 
 #[derive(Clone, Default)]
@@ -33,15 +33,15 @@ impl Expiry {
         self.confirming = None;
     }
 
-    /// Lets overdue sessions expire, one stage a step: the leadership is confirmed, then the end is
-    /// proposed. Returns the end as a command if it is to be applied beside the log, which only a
+    /// Expires overdue sessions, one stage per step: first the leadership is confirmed, then the
+    /// expiry is proposed. Returns the command if it is to be applied without the log, which only a
     /// planted bug does.
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<LogCommand> {
         if let Some((round, sessions)) = &self.confirming {
             if replica.raft.confirmed_round() < *round {
                 return None;
             }
-            // A session may have been touched while the round was under way.
+            // A session may have been touched while the round was in progress.
             let mut sessions = overdue(sessions, replica);
             let later = sessions.split_off(first_batch(&sessions, replica));
             // A leader that is busy tries again at the next step.

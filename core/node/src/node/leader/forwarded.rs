@@ -13,16 +13,16 @@ use crate::service::command::LogCommand;
 use crate::wire;
 use crate::wire::message::PeerMessage;
 
-/// How much of each follower's stream this leader has taken.
+/// How much of each follower's stream this leader has accepted.
 #[derive(Clone, Default)]
 pub(in crate::node) struct ForwardedStreams(LiteMap<NodeId, Stream>);
 
 #[derive(Clone)]
 struct Stream {
     number: u64,
-    /// Commands taken of this stream.
+    /// The number of commands accepted from this stream.
     taken: u64,
-    /// When commands of this follower came last.
+    /// When this follower last sent commands.
     heard: Time,
 }
 
@@ -82,8 +82,8 @@ impl ForwardedStreams {
             };
             replica.raft.await_commit(from, entry.index);
             stream.taken += 1;
-            // The session counts as alive at once, and not only when the write is applied: the end
-            // of the session may be under way, and would come after the write in the log.
+            // The session counts as alive at once, and not only when the write is applied: the
+            // session's expiry may be in progress, and would come after the write in the log.
             if let Some((session, epoch)) = attachment
                 && let Some(known) = replica.machine.session(session)
                 && known.epoch == epoch
@@ -94,7 +94,7 @@ impl ForwardedStreams {
     }
 
     /// The stream of a follower. Beyond the limit the follower that was silent for longest is
-    /// forgotten: if it goes on, there is a gap, and it starts again.
+    /// forgotten: if it continues, there is a gap, and it starts again.
     fn stream(&mut self, from: NodeId, number: u64, now: Time, limit: usize) -> &mut Stream {
         let silent = |(id, stream): (&NodeId, &Stream)| (stream.heard, *id);
         if limit <= self.0.len()

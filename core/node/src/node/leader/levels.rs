@@ -30,7 +30,7 @@ pub(in crate::node) struct Levels {
     /// The term in which this node has proposed [`OLDEST_LEVEL`].
     proposed_oldest_in: Option<Term>,
     raising: Option<Raising>,
-    /// The number of the last question. It starts at random, so that no answer from before a
+    /// The number of the last query. It starts at a random value, so that no answer from before a
     /// restart matches.
     asked: u64,
 }
@@ -56,7 +56,7 @@ impl Levels {
         }
     }
 
-    /// Takes an operator's request.
+    /// Handles an operator's request.
     pub(in crate::node) fn raise(&mut self, tag: u64, level: u32, replica: &mut Replica) {
         let refusal = if FEATURE_LEVEL < level {
             format!("this version supports feature levels up to {FEATURE_LEVEL}")

@@ -1,6 +1,6 @@
-//! Carries out a pending change of the members. The state machine remembers the members that are
-//! wanted, and Raft knows those in force. The leader goes from the one to the other step by step,
-//! each when the one before is committed.
+//! Carries out a pending membership change. The state machine holds the target configuration, and
+//! Raft the current one. The leader moves from one to the other in steps, each after the previous
+//! one is committed.
 
 use alloc::vec::Vec;
 
@@ -18,11 +18,11 @@ use crate::service::command::LogCommand;
 /// The change that this leader carries out.
 #[derive(Clone, Default)]
 pub(in crate::node) struct Members {
-    /// The index of the change, and since when this leader is at it.
+    /// The index of the change, and when this leader started working on it.
     begun: Option<(Index, Time)>,
     /// The change that was refused, because a majority of the new voters does not answer.
     refused: Option<Index>,
-    /// When the change is given up, if its present step cannot be taken by then.
+    /// When the change is abandoned, if its present step cannot be taken by then.
     give_up_at: Option<Time>,
     /// How far the learner that the change waits for had got at the last step.
     progress: Option<(Index, u64)>,
@@ -38,7 +38,8 @@ struct Requested {
     change: Change,
     /// The members whose majority the driver has checked, unless it was forced.
     checked: Configuration,
-    /// Whether it adds a voter too. Its removal then comes later, when the check proves nothing.
+    /// Whether it also adds a voter. Its removal then happens later, when the check may no longer
+    /// hold.
     promotes: bool,
 }
 
@@ -65,8 +66,8 @@ impl Members {
         }
     }
 
-    /// The step that takes away votes, if an operator has just asked this leader for it. It does
-    /// not wait for the rest of the pending change.
+    /// The step that removes voters, if an operator has just asked this leader for it. It does not
+    /// wait for the rest of the pending change.
     fn requested_removal(&self, replica: &Replica) -> Option<Step> {
         let (index, term) = (replica.machine.members().pending()?.at, replica.raft.term());
         let request = self
@@ -110,7 +111,8 @@ impl Members {
         }
         let target = members.wanted();
         if target.voters().next().is_none() {
-            // A cluster without voters could commit nothing, not even its way back.
+            // A cluster without voters could commit nothing, not even a change that adds voters
+            // again.
             return replica.halt(Halt::NobodyVotes);
         }
         if replica.raft.configuration().is_joint() {
@@ -143,7 +145,7 @@ impl Members {
         {
             return self.refuse(pending.at, replica);
         }
-        // A lasting change may be old, so the check of its request proves nothing now.
+        // A lasting change may be old, so the check of its request may no longer hold.
         if !defers && !replica.machine.blocks_additions() {
             self.awaited = missing_for(&step, replica);
         }
@@ -173,14 +175,14 @@ impl Members {
         }
     }
 
-    /// Gives up a change at once. One proposal is enough, as in `give_up`.
+    /// Abandons a change at once. One proposal is enough, as in `give_up`.
     fn refuse(&mut self, change: Index, replica: &mut Replica) {
         if self.refused != Some(change) && replica.propose(&LogCommand::Abandon { change }) {
             self.refused = Some(change);
         }
     }
 
-    /// Gives up a change whose next step cannot be taken, once its time is over.
+    /// Abandons a change whose next step cannot be taken, once it has timed out.
     fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
         // A client cannot cancel its change, and its session waits for the reply.
         let expires = replica.machine.blocks_additions()
@@ -202,7 +204,7 @@ impl Members {
         self.give_up_at = Some(due).filter(|due| replica.now < *due);
     }
 
-    /// When the pending change is to be given up.
+    /// When the pending change is to be abandoned.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
         match self.give_up_at {
             Some(due) if replica.leads.is_some() => due,
@@ -215,7 +217,7 @@ fn votes_in(configuration: &Configuration, id: NodeId) -> bool {
     configuration.voters().any(|voter| voter == id)
 }
 
-/// The unreachable voters of a step, if the others are no majority. A joint configuration cannot
+/// The unreachable voters of a step, if the others are not a majority. A joint configuration cannot
 /// be taken back, so entering it then would stop the cluster.
 fn missing_for(step: &Step, replica: &Replica) -> Vec<NodeId> {
     let Step::Joint(next) = step else {

@@ -20,13 +20,13 @@ struct Renewal {
     /// A heartbeat round that began after the request arrived. Any later leader is elected after
     /// that.
     round: u64,
-    /// Until when it waits for the removal of marks. On a slow disk, one marked session must not
-    /// hold up the leases of all others.
+    /// Until when it waits for the removal of silence marks. On a slow disk, one marked session
+    /// must not hold up the leases of all others.
     waits_until: Time,
 }
 
 impl Renewals {
-    /// Takes a member's request, or this node's own.
+    /// Handles a renewal request from a member, or from this node itself.
     pub(in crate::node) fn take(
         &mut self,
         from: NodeId,

@@ -1,5 +1,5 @@
-//! The identities of the clients that wrote last. They travel with every write, mostly the same
-//! ones, so they are decoded once and then found by their bytes.
+//! A cache of the identities of recent writers. Every write carries its client's identities, which
+//! are mostly the same, so they are decoded once and then looked up by their bytes.
 //!
 //! This saves 30 % of the instructions of `core/benches/step.rs`.
 
@@ -11,7 +11,7 @@ use crate::request::Identity;
 use crate::service::acl;
 use crate::wire;
 
-/// Lists that are kept. Clients on one machine share a list.
+/// The number of lists that are cached. Clients on one machine share a list.
 const KEPT: usize = 32;
 
 #[derive(Clone, Default)]
@@ -30,8 +30,8 @@ pub(in crate::node) struct Known {
 }
 
 impl KnownIdentities {
-    /// Finds the identities that these bytes of a command hold, for `last`. Returns false if the
-    /// bytes hold none.
+    /// Looks up the identities encoded in these bytes, and makes them available through `last`.
+    /// Returns false if the bytes hold none.
     pub(in crate::node) fn find(&mut self, encoded: &[u8]) -> bool {
         let is_same = |known: &Arc<Known>| known.encoded == encoded;
         if self.last.as_ref().is_some_and(is_same) {

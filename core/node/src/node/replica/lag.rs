@@ -5,7 +5,7 @@ use crate::base::time::Time;
 
 #[derive(Clone, Default)]
 pub(in crate::node) struct Lag {
-    /// A committed entry that is not applied, and since when that is known.
+    /// A committed entry that is not applied yet, and when this node learned of its commit.
     awaited: Option<(Index, Time)>,
     /// Whether this node has caught up at least once since its start.
     has_caught_up: bool,

@@ -119,7 +119,7 @@ impl Replica {
     }
 }
 
-/// Refuses a text that cannot be a path, not even of a znode that does not exist.
+/// Refuses a string that cannot be a path, not even of a znode that does not exist.
 pub(in crate::node) fn check_path(path: &str) -> Result<(), Error> {
     if path.is_empty() || path.contains('\0') {
         return Err(Error::BadArguments);

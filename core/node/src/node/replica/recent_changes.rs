@@ -1,5 +1,5 @@
-//! The last changes of znodes and the last ends of sessions, as this node applied them: the source
-//! of the replies to `explain`. A ring with a limit in bytes, filled from the log alone, so that a
+//! The recent znode changes and session ends that this node has applied, for the replies to
+//! `explain`. It is a ring buffer with a limit in bytes, filled from the log alone, so that a
 //! restart fills it again as far as the log reaches. No decision depends on it.
 
 use alloc::string::String;
@@ -16,12 +16,13 @@ use crate::request::{
 use crate::service::acl;
 use crate::service::command::{Applied, Change, IdleSession, LogCommand, WriteRequest};
 
-/// Entries in one chunk. Clones share chunks, and a chunk leaves memory as a whole. The first entry
+/// Entries in one chunk. Clones share chunks, and a chunk is freed as a whole. The first entry
 /// after a clone copies the last chunk with all its paths, so a chunk is small.
 const CHUNK: usize = 32;
-/// Bits of a chunk's filter. With eight bits an entry, one chunk in nine is searched in vain.
+/// The bits in a chunk's Bloom filter. With eight bits per entry, one chunk in nine is a false
+/// positive.
 const BITS: usize = 8 * CHUNK;
-/// Bytes that an entry counts beside its path and its identities.
+/// The bytes that an entry counts in addition to its path and its identities.
 const OVERHEAD: u64 = 96;
 
 /// The last entries, oldest first.
@@ -44,7 +45,7 @@ struct Chunk {
     authors: Vec<Arc<[Identity]>>,
     /// What the entries count towards the limit.
     bytes: u64,
-    /// A filter: it has the bit of each entry's key.
+    /// A Bloom filter with one bit set for each entry's key.
     keys: [u64; BITS / 64],
 }
 
@@ -61,7 +62,7 @@ enum AuditEvent {
         path: Range<usize>,
         kind: ChangeKind,
         session: SessionId,
-        /// The place of the client's identities in `Chunk::authors`.
+        /// The index of the client's identities in `Chunk::authors`.
         author: usize,
     },
     SessionEnded(SessionId, SessionStatus),
@@ -88,7 +89,7 @@ impl RecentChanges {
         self.start
     }
 
-    /// Keeps what a command did that was just applied.
+    /// Records the effects of a command that was just applied.
     pub(in crate::node) fn record(
         &mut self,
         at: Moment,
@@ -119,7 +120,7 @@ impl RecentChanges {
         }
     }
 
-    /// Keeps what a write of znodes did that was just applied.
+    /// Records the effects of a znode write that was just applied.
     pub(in crate::node) fn record_write(
         &mut self,
         at: Moment,
@@ -202,7 +203,7 @@ impl RecentChanges {
         })
     }
 
-    /// Adds an entry with this key, whose texts have so many bytes.
+    /// Adds an entry with this key, whose strings have `texts` bytes.
     fn push(&mut self, key: u64, texts: usize, add: impl FnOnce(&mut Chunk) -> AuditEntry) {
         let is_full = |last: &Arc<Chunk>| last.entries.len() == CHUNK;
         if self.chunks.back().is_none_or(is_full) {

@@ -11,7 +11,7 @@ use crate::wire::json;
 const MULTI_READ_BYTES: usize = 64 << 20;
 /// The share of the smallest budget that a server accepts.
 const LEAST_SHARE: u64 = 16 << 20;
-/// About the memory for one read of a multi-read and its result, beside the data and names.
+/// The estimated memory for one read of a multi-read and its result, without the data and names.
 const RESULT_BYTES: usize = 768;
 
 #[derive(Clone, Copy, Default)]

@@ -1,5 +1,5 @@
-//! How long the sessions that the log marks as silent have been so. Every member counts this on its
-//! own clock, so that it can continue their timeouts if it becomes the leader.
+//! Tracks how long each session that the log marks as silent has been silent. Every member counts
+//! this on its own clock, so that it can continue their timeouts if it becomes the leader.
 // See docs/design-rules.md#silent-sessions.
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ pub(in crate::node) struct Silences {
     pub(in crate::node) is_current: bool,
 }
 
-/// One moment by both clocks.
+/// One moment, as read from both clocks.
 #[derive(Clone, Copy)]
 struct Reading {
     now: Time,
@@ -163,7 +163,7 @@ impl Replica {
         }
     }
 
-    /// Takes back the time in which the cluster could not commit, if that was an outage.
+    /// Subtracts the time in which the cluster could not commit, if that was an outage.
     pub(in crate::node) fn count_silences(&mut self) {
         let (silences, now, applied) = (&mut self.silences, self.now, self.applied.index);
         if silences.is_stale {

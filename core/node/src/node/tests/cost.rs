@@ -1,4 +1,4 @@
-//! Short requests and single events that stand for much work.
+//! Short requests and single events that cause much work.
 
 use super::*;
 use crate::request::{Subject, WatchMode};

@@ -181,7 +181,7 @@ impl Trio {
                 && to == FAR
                 && 1 << 20 < message.encoded_bytes()
             {
-                // 10 MB a second, while heartbeats pass.
+                // 10 MB per second, while heartbeats still get through.
                 self.far_bytes += message.encoded_bytes();
                 delay += message.encoded_bytes() / 10_000;
             }
@@ -368,7 +368,7 @@ fn a_slow_follower_of_a_server_needs_no_snapshot() {
         config.inflight_bytes = 5_000;
     });
     trio.delay_ms[FAR] = Some(50);
-    // After a pause, the log is cut before the far member has acknowledged any of the burst.
+    // After a pause, the log is compacted before the far member has acknowledged any of the burst.
     trio.pass(1_000);
     (0..200).for_each(|_| trio.set(1_000));
     trio.pass(3_000);

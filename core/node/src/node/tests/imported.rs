@@ -9,7 +9,7 @@ use crate::service::machine::{ImportedSession, StoredStat, StoredZnode};
 use crate::service::path;
 
 const TIMEOUT_MS: u32 = 10_000;
-/// The top byte of an id is the number of the ZooKeeper server that opened the session.
+/// The top byte of a session ID is the ID of the ZooKeeper server that opened the session.
 const IDS: [u64; 6] = [
     0x0000_0123_4567_0001,
     0x0100_0123_4567_0001,

@@ -1,4 +1,4 @@
-//! A node that demands a login of all clients.
+//! A node that requires a login of all clients.
 
 use super::*;
 use crate::request::Identity;

@@ -11,7 +11,7 @@ pub(in crate::raft) struct Quorum<'a> {
     voters: &'a [NodeId],
     /// The old set in a joint phase, else empty.
     old_voters: &'a [NodeId],
-    /// A member that counts although it is no voter, by a planted bug.
+    /// A member that counts although it is not a voter, by a planted bug.
     extra: Option<NodeId>,
 }
 
@@ -45,14 +45,14 @@ impl<'a> Quorum<'a> {
         }
     }
 
-    /// Counts a member that is no voter, by a planted bug.
+    /// Counts a member that is not a voter, by a planted bug.
     pub(in crate::raft) fn with(self, id: NodeId) -> Self {
         let extra = (!self.voters.contains(&id)).then_some(id);
         Self { extra, ..self }
     }
 
-    /// The largest value that a majority of each set has reached, where `of` tells what a voter has
-    /// reached.
+    /// The largest value that a majority of each set has reached, where `of` returns what a voter
+    /// has reached.
     pub(in crate::raft) fn reached<T: Ord + Copy + Default>(self, of: impl Fn(NodeId) -> T) -> T {
         let by = |set: &[NodeId], extra: Option<NodeId>| {
             let voters = set.iter().copied().chain(extra).map(&of);
@@ -94,8 +94,8 @@ impl<'a> Quorum<'a> {
     }
 }
 
-/// The largest value that a majority reaches. In ascending order, a majority stands at or above
-/// place (n - 1) / 2.
+/// The largest value that a majority reaches. In ascending order, a majority is at or above index
+/// (n - 1) / 2.
 fn median<T: Ord + Copy>(values: &mut [T]) -> Option<T> {
     values.sort_unstable();
     let place = values.len().checked_sub(1)? / 2;

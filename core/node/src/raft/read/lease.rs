@@ -1,6 +1,6 @@
 //! Lease reads, off by default: a leader that a quorum has promised not to replace answers
 //! linearizable reads without a round trip. Both sides of the promise are here. Leases are only as
-//! good as the clocks, which must run alike within `NodeConfig::clock_drift_per_mille`.
+//! good as the clocks, whose rates must agree within `NodeConfig::clock_drift_per_mille`.
 //!
 //! ```text
 //! leader    round sent |---- lease, a little shorter ----|

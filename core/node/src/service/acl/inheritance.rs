@@ -62,7 +62,8 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
             let of_numbered = || sequential.get(without_number(parent)?).map(Vec::as_slice);
             let of_parent = of_parent.or_else(|| acl_at(parent, tree));
             let Some(of_parent) = of_parent.or_else(of_numbered) else {
-                // The parent may appear before this write is applied. No znode has this one.
+                // The parent may be created before this write is applied, so make the write fail:
+                // rewrite the path to one that no znode can have.
                 if path::is_plausible(path) {
                     *path = format!("{parent}/./{}", path::name(path));
                 }
@@ -70,7 +71,7 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
                 continue;
             };
             *acl = below(of_parent, ids);
-            // The state machine has a better answer in these cases.
+            // In these cases, the state machine returns a more accurate error.
             let fails = || tree.get(path).is_some() || !permits(of_parent, ids, Acl::CREATE);
             let bytes = acl.iter().map(|entry| entry.scheme.len() + entry.id.len());
             room = room.saturating_sub(if is_open(acl) { 0 } else { bytes.sum() });

@@ -10,7 +10,7 @@ use crate::service::command::ExpiredZnode;
 use crate::service::tree::record::CONTAINER;
 use crate::service::tree::{Lifetime, Owned, Znode};
 
-/// The most encoded bytes of an [`ExpiredZnode`] beside its path.
+/// The maximum encoded size of an [`ExpiredZnode`], without its path.
 const BESIDE_PATH: usize = 24;
 
 /// The position of a walk over containers and znodes with a time to live.
@@ -50,7 +50,7 @@ pub(crate) struct Slice {
 
 impl Machine {
     /// Looks at up to `many` containers and znodes with a time to live. Returns the expired ones,
-    /// and the position at which to go on; `None` after the last znode.
+    /// and the position at which to continue; `None` after the last znode.
     #[must_use]
     pub fn expired_znodes(
         &self,

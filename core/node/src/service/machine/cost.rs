@@ -22,7 +22,7 @@ const BYTES_PER_COST: u64 = 16 << 10;
 /// A path is copied, checked, compared and hashed several times.
 const PATH_BYTES_PER_COST: usize = 256;
 const LONG_PATH_BYTES: usize = 4 << 10;
-/// Reads that cost this much beside their replies are left to another thread.
+/// Reads that cost this much, not counting their replies, are left to another thread.
 const COSTLY: u64 = 32;
 /// So is a multi-read with this many parts.
 const MANY_READS: usize = 2_000;
@@ -63,7 +63,7 @@ impl Machine {
             + self.cost_of_acls(ops.iter().map(Op::path))
     }
 
-    /// The work of taking a request, and of finding what it reads. Replies and restored watches
+    /// The work of handling a request, and of finding what it reads. Replies and restored watches
     /// are counted when they are made.
     pub(crate) fn cost_of_request(&self, request: &NodeRequest) -> u64 {
         let request = match request {

@@ -14,10 +14,11 @@ use crate::service::session::Session;
 use crate::service::stored::StoredStat;
 use crate::service::tree::record::{FIRST_TTL_LIKE, Record, is_ttl_like};
 
-/// The name of the change that carries a mirror's sessions. No znode has it, because it is not a
-/// path.
+/// The path of the change that carries a mirror's sessions. No znode has it, because it is not a
+/// valid path.
 const SESSIONS: &str = "sessions";
-/// The distance between the ids that one log entry may give a session. Indexes stay below it.
+/// The distance between the alternative IDs that one log entry may give a session. Log indexes stay
+/// below it.
 const ID_STRIDE: u64 = 1 << 58;
 
 /// A session of ZooKeeper: its id, and its timeout in milliseconds.
@@ -77,9 +78,9 @@ impl Machine {
         }
     }
 
-    /// Makes the znodes of sessions ephemeral, which were taken for TTL znodes. None of them can be
-    /// a real one: ZooKeeper allows TTLs only with server ids below 255, and only higher ones give
-    /// such session ids.
+    /// Turns znodes that were mistaken for TTL znodes into ephemeral znodes of their sessions. None
+    /// of them can be a real TTL znode: ZooKeeper allows TTLs only with server IDs below 255, and
+    /// only higher IDs produce such session IDs.
     fn claim_znodes(&mut self) {
         let is_owned = |path: &&str| {
             let owner = self.tree.get(path).map(|znode| znode.open().0.owner);

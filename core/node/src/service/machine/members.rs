@@ -21,13 +21,13 @@ pub struct Members {
     pub(super) settled: Configuration,
     pub(super) version: Index,
     pub(super) pending: Option<Pending>,
-    /// The numbers that were removed and not added again, in ascending order. Snapshots store them
-    /// as an item of their own.
+    /// The member IDs that were removed and not added again, in ascending order. Snapshots store
+    /// them as an item of their own.
     #[serde(skip)]
     pub(crate) removed: Vec<NodeId>,
 }
 
-/// A change of the members that is not finished.
+/// A membership change that is not finished.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Pending {
     /// The index of the entry that asked for the change.
@@ -38,8 +38,8 @@ pub struct Pending {
 }
 
 impl Machine {
-    /// This state as the beginning of a new cluster, whose only member this is. The entry at
-    /// `index` is the last one that the state includes.
+    /// Turns this state into the initial state of a new cluster with `member` as its only member.
+    /// The entry at `index` is the last one that the state includes.
     #[must_use]
     pub fn taken_over_by(mut self, member: Member, index: Index, stamp: Time) -> Self {
         // The members that are lost were not removed, and may join again by themselves.
@@ -94,7 +94,7 @@ impl Members {
             .is_some_and(|pending| pending.asker == Asker::Operator(origin))
     }
 
-    /// Whether the member with this number was removed, and not added again.
+    /// Whether the member with this ID was removed, and not added again.
     #[doc(hidden)]
     pub fn was_removed(&self, id: NodeId) -> bool {
         self.removed.contains(&id)

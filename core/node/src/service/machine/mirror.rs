@@ -15,7 +15,8 @@ use crate::service::tree::Znode;
 const MIRROR: u32 = 2;
 
 impl Machine {
-    /// This state as the beginning of a mirror. `path::MIRROR` must be among its znodes.
+    /// Turns this state into the initial state of a mirror. `path::MIRROR` must be among its
+    /// znodes.
     #[must_use]
     pub fn into_mirror(mut self) -> Self {
         if let Some(constants) = &mut self.constants {

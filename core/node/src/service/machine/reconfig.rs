@@ -1,5 +1,5 @@
-//! Changes of the members: the state machine checks a change and remembers it, and the leader
-//! carries it out.
+//! Membership changes: the state machine checks a change and remembers it, and the leader carries
+//! it out.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -56,8 +56,8 @@ impl Machine {
         let Some(pending) = &mut members.pending else {
             return;
         };
-        // A cancellation can come too late for a removal. That replica may be lost, so it stays
-        // out.
+        // A cancellation can come too late for a removal. The removed replica may be lost, so it is
+        // not added back.
         let mut wanted = pending.target.members().to_vec();
         wanted.retain(|member| step.has_replica(member) || !members.settled.has_replica(member));
         let wanted = Configuration::new(wanted);
@@ -106,8 +106,8 @@ impl Machine {
         self.open_znode(path::CONFIG, Acl::WRITE, ids) != Err(Error::NoAuth)
     }
 
-    /// Whether the feature level allows a member with this number. Earlier versions refuse all
-    /// above 255.
+    /// Whether the feature level allows a member with this ID. Earlier versions refuse all above
+    /// 255.
     #[must_use]
     pub fn allows_member(&self, id: NodeId) -> bool {
         id.0 <= 255 || ANY_ID_LEVEL <= self.features()

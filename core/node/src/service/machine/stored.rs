@@ -7,9 +7,9 @@ use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{Facts, Record, Znode};
 
 impl Machine {
-    /// The state of a cluster that begins with these znodes. The znodes of the system are there
-    /// without being named. `secret` is the key of session passwords, and `max_depth` limits the
-    /// paths of later znodes.
+    /// The state of a cluster that begins with these znodes. The system znodes are added
+    /// implicitly. `secret` is the key of session passwords, and `max_depth` limits the paths of
+    /// later znodes.
     pub fn of_stored<'a>(
         secret: [u8; 32],
         max_depth: u32,
@@ -49,7 +49,7 @@ impl Machine {
             num_children: stat.num_children,
             aversion: stat.aversion,
             owner: SessionId(stat.owner),
-            // `import_session` sets this, because only the list of sessions can tell.
+            // `import_session` sets this, because only the list of sessions shows it.
             has_ttl_like_session: false,
             acl: znode.acl.map_or(0, |list| self.tree.acl_number(list)),
         };

@@ -45,9 +45,9 @@ pub(super) struct Transaction<'a> {
     /// New metadata by path, which a transaction of many operations writes at its end. Each write
     /// copies and hashes the znode's data, which a parent must not pay for every child.
     deferred: Option<BTreeMap<String, Facts>>,
-    /// What this transaction has left of [`MAX_REMOVED`].
+    /// How many more znodes this transaction may remove, out of [`MAX_REMOVED`].
     removable: u32,
-    /// The memory for the path of the next change.
+    /// A reused buffer for the path of the next change.
     pub(super) spare: String,
 }
 
@@ -85,7 +85,7 @@ impl<'a> Transaction<'a> {
 
     /// Runs one operation. A failed operation changes nothing.
     pub(super) fn op(mut self, op: &Op) -> Result<Response, Error> {
-        // A parent must not be written again for each child that goes.
+        // A parent must not be written again for each child that is deleted.
         if matches!(op, Op::RemoveRecursive { .. }) {
             return self.all(&[op.into()]).remove(0);
         }
@@ -378,7 +378,8 @@ impl<'a> Transaction<'a> {
         Ok(self.find(path).ok_or(Error::NoNode)?.1)
     }
 
-    /// A znode's metadata as this transaction has left it, and its place unless that is deferred.
+    /// A znode's metadata as this transaction has left it, and its position unless that is
+    /// deferred.
     fn find(&self, path: &str) -> Option<(Option<ZnodePosition>, Facts)> {
         if let Some(facts) = self.deferred.as_ref().and_then(|all| all.get(path)) {
             return Some((None, *facts));

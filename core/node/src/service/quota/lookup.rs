@@ -9,7 +9,7 @@ use super::{Limits, Usage, limits_path, of_limits, of_stats, stats_path};
 use crate::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
 use crate::service::path;
 
-/// The most reads in one request.
+/// The maximum number of reads in one request.
 const READS: usize = 500;
 
 /// The quota of one subtree.
@@ -68,7 +68,7 @@ impl Lookup {
         (!reads.is_empty()).then(|| Request::MultiRead(reads.to_vec()))
     }
 
-    /// Takes the reply to that request.
+    /// Handles the reply to that request.
     ///
     /// # Errors
     /// If a znode of the quotas cannot be read.
@@ -97,7 +97,7 @@ impl Lookup {
         Ok(())
     }
 
-    /// Takes a znode below `/zookeeper/quota`. Deleting a quota leaves its empty parents there.
+    /// Handles a znode below `/zookeeper/quota`. Deleting a quota leaves its empty parents there.
     fn found(&mut self, place: String) {
         if let Some(subtree) = of_limits(&place) {
             self.below

@@ -44,9 +44,9 @@ struct Kept {
     answer: Answer,
 }
 
-/// A result as it is kept. `Response` can nest, and bytes of a snapshot must not; so this type
-/// repeats the few variants that a change can have, and `Response` keeps its recursive `Multi`,
-/// which programs match.
+/// A stored result. `Response` can nest, but snapshot data must not, so this type repeats the few
+/// variants that a change can have, and `Response` keeps its recursive `Multi`, which programs
+/// match.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 enum Answer {
     One(Result<Part, Error>),
@@ -96,7 +96,7 @@ impl Answers {
         }
     }
 
-    /// Keeps the reply to the latest change. The oldest replies make room.
+    /// Keeps the reply to the latest change. The oldest replies are evicted.
     pub(crate) fn keep(&mut self, result: &Result<Response, Error>, cache: ReplyCache) {
         let Some(answer) = Answer::of(result) else {
             return;
@@ -191,7 +191,7 @@ impl Answer {
     }
 }
 
-/// One result as it is kept; `None` for a response that no change has.
+/// One result as it is kept; `None` for a response that no write can produce.
 fn part(result: &Result<Response, Error>) -> Option<Result<Part, Error>> {
     Some(match result {
         Err(error) => Err(*error),

@@ -80,7 +80,7 @@ impl Deadlines {
         }
     }
 
-    /// Moves a session's deadline forward to `at`, unless it is earlier already.
+    /// Shortens a session's deadline to `at`, unless it is earlier already.
     pub(crate) fn shorten(&mut self, session: SessionId, at: Time) {
         if let Some(deadline) = self.sessions.get_mut(&session)
             && at < deadline.at

@@ -93,7 +93,7 @@ impl Acls {
         free
     }
 
-    /// Counts one more znode with this list.
+    /// Increments the reference count of this list.
     pub(crate) fn count_in(&mut self, number: u32) {
         if number != OPEN
             && let Some(kept) = self.by_number.get_mut(by_number(number))
@@ -102,7 +102,7 @@ impl Acls {
         }
     }
 
-    /// Counts one znode less with this list.
+    /// Decrements the reference count of this list.
     pub(crate) fn count_out(&mut self, number: u32) {
         if number != OPEN
             && let Some(kept) = self.by_number.get_mut(by_number(number))
@@ -203,7 +203,7 @@ const fn memory(list: &[Acl], packed: &[u8]) -> u64 {
     (128 + 64 * list.len() + 2 * packed.len()) as u64
 }
 
-/// Packs a list, so that equal lists give equal bytes, and different lists different bytes.
+/// Serialises a list, so that equal lists give equal bytes, and different lists different bytes.
 fn pack(list: &[Acl]) -> Vec<u8> {
     let mut packed = Vec::new();
     for acl in list {

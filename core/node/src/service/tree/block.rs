@@ -30,7 +30,7 @@ pub(crate) const SLOTS: usize = 16;
 /// The most bytes of a block's entries, which a write may have to copy. A larger record gets its
 /// own block.
 const BYTES: usize = 4_096;
-/// A shorter prefix saves too little memory to pay for putting records together.
+/// A shorter prefix saves too little memory to justify reassembling records.
 const WORTH_SHARING: usize = 16;
 /// The reference counts at the start of an allocation.
 const ARC_HEADER: usize = 2 * size_of::<usize>();
@@ -50,7 +50,7 @@ pub(crate) struct Block {
     paths: Paths,
 }
 
-/// The full paths, which are put together only if someone borrows one. Clones start without them.
+/// The full paths, which are assembled only if someone borrows one. Clones start without them.
 #[derive(Default)]
 struct Paths(OnceBox<Vec<String>>);
 
@@ -182,7 +182,7 @@ impl Block {
         }
     }
 
-    /// The whole record. It is put together in `buffer`, unless the block has it in one piece.
+    /// The whole record. It is assembled in `buffer`, unless the block has it in one piece.
     #[inline]
     pub(super) fn record<'a>(&'a self, slot: usize, buffer: &'a mut Vec<u8>) -> Record<&'a [u8]> {
         let (entry, end) = (self.entry(slot), self.start(slot + 1));
@@ -409,7 +409,7 @@ impl Block {
         }
     }
 
-    /// Gives up the spare room.
+    /// Frees the spare capacity.
     pub(super) fn shrink(&mut self) {
         if capacity(self.used()) < self.bytes.len() {
             self.bytes = allocate(self.used(), [&self.bytes[..self.used()]]);
@@ -423,7 +423,7 @@ pub(super) fn directory(path: &[u8]) -> &[u8] {
     &path[..slash.map_or(0, |at| at + 1)]
 }
 
-/// `guesses` uses the other bits.
+/// The byte of a path's hash that a block stores. `guesses` uses the other bits.
 const fn tag(hash: u64) -> u8 {
     (hash >> 16) as u8
 }

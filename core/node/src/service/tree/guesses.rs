@@ -1,6 +1,6 @@
-//! Guesses of where znodes lie in the map. Clients ask for the same znodes again and again, and a
-//! right guess saves the search. A wrong one costs a look at another znode. Small trees are
-//! searched as fast, and have no guesses.
+//! A cache of znodes' positions in the map. Clients request the same znodes repeatedly, and a
+//! correct guess saves the search. A wrong one costs reading another znode. Small trees are
+//! searched just as fast, so they have no cache.
 //!
 //! This saves 6 % of the instructions of `core/benches/step.rs`, which writes to 1,000 znodes.
 
@@ -10,21 +10,21 @@ use core::sync::atomic::{AtomicU64, Ordering};
 
 use crate::base::map::Position;
 
-/// How many places are kept: as many as fit into the processor's first cache.
+/// The number of cached positions: as many as fit into the L1 cache.
 const GUESSES: usize = 4_096;
-/// The bits of a place in the six levels from the root on: a deeper tree would not fit into memory.
-/// The bits above them are of the path's hash.
+/// The bits of a position in the first six levels; a deeper tree would not fit into memory. The
+/// remaining bits come from the path's hash.
 const PLACE_BITS: u32 = 36;
 
-/// The znodes of a tree that gets guesses: more than one page of the map.
+/// The size from which a tree uses the cache: more than one page of the map.
 const LARGE: usize = 64;
 
-/// The last place for each hash of a path; empty for a small tree. Clones share them: a place that
-/// is right for one version of the tree is mostly right for the next.
+/// The last position for each path hash; empty for a small tree. Clones share them: a position that
+/// is right for one version of the tree is usually right for the next.
 #[derive(Clone, Default)]
 pub(super) struct Guesses(Arc<[AtomicU64]>);
 
-/// What is kept for a path, or for another one with a similar hash.
+/// The cache slot of a path, which may hold the position of another path with a similar hash.
 pub(super) struct Guess<'a> {
     kept: &'a AtomicU64,
     mark: u64,

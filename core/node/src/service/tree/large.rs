@@ -1,4 +1,4 @@
-//! Finds the large subtrees among many siblings, without weighing each of them.
+//! Finds the large subtrees among many siblings, without measuring each of them.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use super::{Tree, bounds};
 use crate::service::path;
 use crate::service::quota::Usage;
 
-/// This many siblings are weighed together, and one by one only if their sum is large.
+/// This many siblings are measured together, and one by one only if their sum is large.
 const GROUP: usize = 256;
 
 impl Tree {

@@ -137,7 +137,8 @@ impl Loader {
         let mut merged = self.new;
         let mut new = changed.finish().blocks.into_items().peekable();
         let (mut next, mut buffer) = (0, Vec::new());
-        // Adds the new records before an old one and then that, or else all that are left.
+        // Adds the new records that precede `old`, and then `old` itself. With `None`, adds all
+        // that are left.
         let mut add = |old: Option<(Record<&[u8]>, usize)>| {
             while let Some(block) = new.peek()
                 && old.is_none_or(|(old, _)| block.compare(next, old.key()).is_lt())

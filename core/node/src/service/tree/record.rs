@@ -25,7 +25,7 @@ use crate::service::path;
 /// The twelve numbers after the path.
 type Numbers = varint::Numbers<{ 12 * varint::LONGEST }>;
 
-/// A znode on its way into or out of the tree.
+/// An encoded znode outside the tree, before it is inserted or after it is removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Record<B = Vec<u8>>(pub(super) B);
 
@@ -43,9 +43,9 @@ pub(crate) struct Facts {
     pub(crate) counter: i32,
     pub(crate) num_children: u32,
     pub(crate) aversion: i32,
-    /// The owner in ZooKeeper's form, which also says when the znode is deleted: 0, the session of
-    /// an ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of a time to
-    /// live.
+    /// The owner in ZooKeeper's form, which also determines when the znode is deleted: 0, the
+    /// session of an ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of
+    /// a time to live.
     pub(crate) owner: SessionId,
     /// Whether `owner` is a session although it has the form of a time to live. Only imported
     /// sessions have such ids.
@@ -89,7 +89,7 @@ impl Lifetime {
         })
     }
 
-    /// Whether this is a session that `owner` alone would turn into a time to live.
+    /// Whether this is a session whose ID, in `owner` alone, would be read as a TTL.
     pub(crate) const fn is_ttl_like_session(self) -> bool {
         matches!(self, Self::Ephemeral(session) if is_ttl_like(session))
     }
@@ -113,8 +113,8 @@ impl Facts {
         }
     }
 
-    /// What the tree's indexes order a znode by: the millisecond in which its time to live is
-    /// over, or else its owner.
+    /// The key of a znode in the tree's indexes: the millisecond in which its TTL ends, or else its
+    /// owner.
     pub(crate) fn index_key(&self) -> u64 {
         match self.lifetime() {
             Lifetime::Ttl(ms) => self.mtime_ms.saturating_add(ms + 1).min(CONTAINER - 1),
@@ -136,7 +136,7 @@ impl Facts {
             aversion: self.aversion,
             ephemeral_owner: match self.lifetime() {
                 Lifetime::Ephemeral(session) => session,
-                // Clients see no owner: the mark of a container would be taken for a session
+                // Clients see no owner: the mark of a container would be mistaken for a session
                 // (ClickHouse PR 108908).
                 _ => SessionId(0),
             },
@@ -166,7 +166,7 @@ impl<'a> Record<&'a [u8]> {
         let path = str::from_utf8(key.rest).ok()?;
         let (numbers, rest) = read_numbers(tail)?;
         let (facts, data) = decode(numbers, rest);
-        // A number that is longer than it needs to be changes the total.
+        // A varint that is longer than necessary changes the total length.
         let front = varint::length(key.first) + varint::length(path.len() as u64);
         let lengths = numbers.iter().map(|number| varint::length(*number));
         let is_exact = numbers == encode(&facts, data)

@@ -89,7 +89,7 @@ impl<'a> Znode<'a> {
         self.block.compare(self.slot, key)
     }
 
-    /// The record, which may be put together in `buffer`.
+    /// The record, which may be assembled in `buffer`.
     pub(crate) fn record(self, buffer: &'a mut Vec<u8>) -> Record<&'a [u8]> {
         self.block.record(self.slot, buffer)
     }

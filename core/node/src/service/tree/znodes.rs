@@ -11,7 +11,7 @@ use super::znode::Znode;
 use crate::base::hash;
 use crate::base::map::{self, Item, Key, Map, Weight};
 
-/// A block with no more znodes than this joins the previous one, if that has room.
+/// A block with no more znodes than this is merged into the previous one, if that has room.
 const SPARSE: usize = SLOTS / 4 - 1;
 const CACHE_LINE: usize = 64;
 
@@ -58,7 +58,7 @@ impl Znodes {
         within(place, block)
     }
 
-    /// Loads these znodes into the processor's cache, and remembers their places.
+    /// Loads these znodes into the processor's cache, and remembers their positions.
     pub(super) fn prefetch(&self, keys: &[Key<'_>], is_write: bool) {
         let found = self.blocks.guess_all(keys);
         found.iter().flatten().for_each(|(_, block)| block.touch());
@@ -160,7 +160,7 @@ impl Znodes {
             let middle = if len < SLOTS {
                 slot
             } else if slot == len {
-                // Ascending names leave nearly full blocks.
+                // Ascending inserts leave nearly full blocks.
                 len - 1
             } else {
                 len / 2

@@ -17,9 +17,10 @@ use crate::base::varint::{self, Reader};
 use crate::request::{Acl, EventKind};
 use crate::service::command::Change;
 
-/// Changes of one piece. A clone shares whole pieces, and the history drops whole pieces.
+/// The number of changes in one piece. Clones share whole pieces, and the history drops whole
+/// pieces.
 const PIECE: usize = 256;
-/// Estimated bytes of a piece, of a list, and of an entry of a list, beside their texts.
+/// Estimated bytes of a piece, of a list, and of an entry of a list, without their strings.
 const OVERHEAD: u64 = 96;
 
 /// The latest changes, oldest first. A clone copies one pointer for each piece.
@@ -35,10 +36,10 @@ pub(crate) struct History {
 }
 
 /// Some packed changes. Each holds the distance to the previous zxid, the kind, the number of its
-/// access control list in `lists` (0 for none), the length of the beginning that it shares with the
+/// access control list in `lists` (0 for none), the length of the prefix that it shares with the
 /// previous path, the length of the rest, and the rest.
 ///
-/// Numbers are LEB128. Before the first change stand zxid 0 and an empty path.
+/// Numbers are LEB128. The first change is relative to zxid 0 and an empty path.
 #[derive(Clone, Default)]
 struct Piece {
     count: usize,
@@ -67,13 +68,13 @@ impl History {
         *self = Self::new(to, self.limit);
     }
 
-    /// Adds a change. Returns empty memory for the path of another one.
+    /// Adds a change. Returns an empty string whose buffer the next change can reuse.
     pub(crate) fn push(&mut self, zxid: Index, change: Change) -> String {
         if self.pieces.back().is_none_or(|piece| piece.count == PIECE) {
             let mut next = Piece::default();
             if let Some(full) = self.pieces.back_mut() {
-                // The full piece keeps a copy without spare room, and the next one gets the memory
-                // that has grown.
+                // The full piece keeps an exact-size copy, and the next piece reuses the grown
+                // buffer.
                 let full = &mut Arc::make_mut(full).packed;
                 let exact = full.clone();
                 next.packed = mem::replace(full, exact);
@@ -118,7 +119,7 @@ pub(crate) struct Past {
 }
 
 impl Past {
-    /// Shows the next few changes with their zxids.
+    /// Calls `show` with the next few changes and their zxids.
     pub(crate) fn show_next(&mut self, mut show: impl FnMut(Index, &Change)) {
         if let Some(piece) = self.pieces.pop_front() {
             piece.since(self.after, &mut show);

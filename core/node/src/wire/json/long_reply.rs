@@ -147,7 +147,7 @@ fn escaped_length(text: &str) -> usize {
 }
 
 fn added_by_escape(byte: &u8) -> u8 {
-    // No `match`, whose branches would prevent that.
+    // No `match`, whose branches would prevent vectorisation.
     let is_short_control = (8..=13).contains(byte) & (*byte != 11);
     let is_short = is_short_control | (*byte == b'"') | (*byte == b'\\');
     u8::from(is_short) + 5 * u8::from((*byte < b' ') & !is_short)

@@ -1,5 +1,5 @@
-//! The JSON texts as types of their own, so that the names in the text do not depend on the names
-//! in the program.
+//! Dedicated types for the JSON frames, so that the names in JSON do not depend on the names in the
+//! program.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -88,8 +88,8 @@ pub(super) struct Fields {
     pub(super) since: Option<Cursor>,
 }
 
-/// The operations of a request. Its `op` may come after them, so they are read both ways. The first
-/// one rules out at least one way.
+/// The operations of a request. Its `op` field may come after them, so they are parsed both as
+/// writes and as reads. The first operation rules out at least one of the two.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Ops {
     /// The operations of a multi, or why they are invalid in one.
@@ -227,7 +227,7 @@ impl Mode {
         }
     }
 
-    /// The opposite of `of`. Only a mode with a time to live takes `ttl_ms`, and is `None` without
+    /// The inverse of `of`. Only a mode with a time to live takes `ttl_ms`, and is `None` without
     /// it.
     pub(super) fn read(self, ttl_ms: &mut Option<u64>) -> Option<CreateMode> {
         Some(match self {
@@ -529,7 +529,7 @@ impl<'de> Deserialize<'de> for Decimal {
 }
 
 /// Bytes, written as text if they are UTF-8 and else in base64. Both forms are read, and so is a
-/// plain text.
+/// plain string.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Data(pub(super) Bytes);
 

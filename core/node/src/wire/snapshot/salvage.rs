@@ -62,7 +62,7 @@ impl Default for Salvage {
 }
 
 impl Salvage {
-    /// Reads the parts of a snapshot, in which `None` stands for an unreadable stretch.
+    /// Reads the parts of a snapshot, in which `None` marks an unreadable range.
     pub fn of_snapshot(parts: impl Iterator<Item = Option<Bytes>>) -> Self {
         let (mut this, mut rebuild) = (Self::default(), Rebuild::new());
         for part in parts {
@@ -147,7 +147,7 @@ impl Salvage {
             }
         }
         for (path, num_children) in children {
-            // Open children do not prove that their parent was open.
+            // An open ACL on the children does not prove that their parent's was open.
             let acl = tree.acl_number(&nobody(0));
             let facts = Facts {
                 num_children,
@@ -214,7 +214,8 @@ impl Salvage {
         Machine::of_stored([0; 32], max_depth, counted)
     }
 
-    /// Notes what an entry writes that cannot be applied, because an earlier one is lost.
+    /// Records which znodes an entry writes, when it cannot be applied because an earlier entry is
+    /// lost.
     pub fn skip(&mut self, entry: &Entry) {
         if let Payload::Command(bytes) = &entry.payload
             && let Ok(command) = decode_log_command(bytes)

@@ -10,7 +10,7 @@ use crate::base::id::SessionId;
 use crate::service::machine::Machine;
 use crate::service::tree::{Lifetime, Tree};
 
-/// About the memory of an empty container beside its path and ACL.
+/// The estimated memory of an empty container, without its path and ACL.
 pub(super) const BESIDE_PATH: usize = 128;
 /// A recount looks up every path within one step, so even a large budget allows only this much.
 const MOST_BYTES: usize = 2 << 20;
@@ -25,7 +25,7 @@ pub(super) struct Parents {
     used: usize,
     /// The writes that count against each session's share, oldest first.
     held: BTreeMap<SessionId, Vec<Paths>>,
-    /// Those of ended sessions, and containers that only wait to be cleaned.
+    /// The borrowed znodes of ended sessions, and containers that only wait for clean-up.
     left: BTreeMap<String, usize>,
 }
 

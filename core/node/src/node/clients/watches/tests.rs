@@ -1,4 +1,4 @@
-//! Watches as clients see them: which watch hears of which change, the order of events and replies,
+//! Watches as clients see them: which watch reports which change, the order of events and replies,
 //! and the events after a reconnect.
 
 mod limits;
@@ -377,7 +377,7 @@ fn many_reads_succeed_or_fail_alone_and_leave_no_watch() {
     assert!(alone.node().view().watches().is_empty());
 }
 
-/// `getEphemerals` compares its prefix as text, and lists ephemeral znodes of the client's own
+/// `getEphemerals` compares its prefix as a string, and lists ephemeral znodes of the client's own
 /// session only.
 #[test]
 fn ephemerals_by_prefix() {
@@ -534,8 +534,7 @@ fn watches_resume_from_a_zxid() {
     assert_eq!(events, below.map(|text| text.replacen('1', "2", 1)));
 }
 
-/// Beyond the history the reply says that events are missing, and the watch is registered all the
-/// same.
+/// Beyond the history the reply says that events are missing, and the watch is registered anyway.
 #[test]
 fn a_watch_that_resumes_too_late_learns_that_events_are_missing() {
     let mut alone = Alone::with(|config| config.watch_history_bytes = 2_000);

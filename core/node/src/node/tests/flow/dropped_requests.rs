@@ -24,7 +24,7 @@ fn end_of_session(trio: &Trio) -> NodeInput {
     }
 }
 
-/// Gives the follower a request, whose first way to the leader is lost.
+/// Gives the follower a request, whose first message to the leader is lost.
 fn holding(mut trio: Trio, request: NodeInput) -> Trio {
     trio.done.clear();
     trio.lose_forwards = 1;

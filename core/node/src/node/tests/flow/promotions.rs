@@ -1,4 +1,4 @@
-//! When a change that waits for a learner is given up.
+//! When a change that waits for a learner is abandoned.
 
 use super::removals::{request, server};
 use super::*;

@@ -12,7 +12,7 @@ fn the_latest_report_of_each_member_is_confirmed_once_a_quorum_answers() {
     net.report(FOLLOWER, LEADER, 2);
     let deadline = net.cluster.now + LIFETIME;
     assert_eq!(net.deadline(), deadline);
-    // A repetition starts nothing anew, or a slow quorum would never confirm it.
+    // A repeated report does not restart the round, or a slow quorum would never confirm it.
     net.pass(10);
     net.report(FOLLOWER, LEADER, 2);
     assert_eq!(net.deadline(), deadline);

@@ -134,7 +134,7 @@ fn any_request() -> BoxedStrategy<WriteRequest> {
     ].boxed()
 }
 
-/// An entry that is no write, with the choice between existing and other targets.
+/// An entry that is not a write, with the choice between existing and other targets.
 #[derive(Clone, Debug)]
 enum Event {
     Write(u64, bool, Vec<Identity>, WriteRequest),
