@@ -31,7 +31,7 @@ async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static)
     job.await.ok()
 }
 
-/// The members, without any change that is under way.
+/// The members, without any change that is in progress.
 fn settled_members(view: View<'_>) -> &Configuration {
     let settled = view.machine().members().settled();
     // A new cluster has a leader a moment before it applies its first list of members.
@@ -42,7 +42,7 @@ fn settled_members(view: View<'_>) -> &Configuration {
     }
 }
 
-/// A date as clients and operators get it; 0 for an earlier one.
+/// Milliseconds since 1970, as clients and operators get dates; 0 for an earlier date.
 fn ms_since_1970(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)

@@ -27,10 +27,10 @@ pub use self::voters::settled_cluster;
 /// A member that has run for less than this may still be catching up.
 const START_MS: u64 = 10_000;
 
-/// How much something matters, and what it is.
+/// A finding's severity and message.
 pub type Finding = (Level, String);
 
-/// Everything that can be said of these servers. `cluster` is empty if none of them reports on it.
+/// All findings for these servers. `cluster` is empty if none of them reports on it.
 pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     if answers.values().all(Result::is_err) {
         let servers: Vec<&str> = answers.keys().map(String::as_str).collect();
@@ -64,7 +64,7 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
             ),
         ));
         findings.extend(running.iter().filter_map(|other| cut_off(*other)));
-        // A server that refuses may well be a voter that runs.
+        // A server that refuses the request may still be a running voter.
         if !answers
             .values()
             .any(|answer| matches!(answer, Err(NoStatus::Refused(_))))
@@ -117,7 +117,7 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings
 }
 
-/// What can be said of a server that is not a member, and so cannot see the cluster.
+/// The findings for a server that is not a member, and so cannot see the cluster.
 pub fn examine_outsider(server: (&String, &Status)) -> Vec<Finding> {
     let own = removed(server).into_iter().chain(state(server));
     own.chain(warnings(server)).collect()
@@ -171,7 +171,7 @@ fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
     })
 }
 
-/// A trouble that goes on needs a remedy. One that is over is only mentioned.
+/// An ongoing trouble needs a remedy. One that is over is only mentioned.
 fn trouble((member, trouble): (u64, &Trouble)) -> Finding {
     let (text, age) = (trouble.describe(member), readable(trouble.age_ms));
     if trouble.ongoing {
@@ -302,7 +302,7 @@ fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
     Some((Level::Warning, text))
 }
 
-/// What a server itself warns of.
+/// The warnings that a server itself reports.
 fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
     let level = |kind: &str| match kind {
         Warning::RIVAL_CLUSTER

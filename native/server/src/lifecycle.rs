@@ -130,12 +130,12 @@ impl LifecycleDriver {
         self.0.node.borrow().clone()
     }
 
-    /// Looks at the node; `None` until the cluster has been formed.
+    /// Calls `look` with a view of the node; `None` until the cluster has been formed.
     pub(crate) fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> Option<R> {
         Some(self.node()?.with_view(look))
     }
 
-    /// Looks at the lifecycle, and at the node once there is one.
+    /// Calls `look` with the lifecycle, and with the node once there is one.
     pub(crate) fn look<R>(&self, look: impl FnOnce(&Lifecycle, Option<View<'_>>) -> R) -> R {
         let lifecycle = self.0.lifecycle.borrow();
         match self.node() {
@@ -228,7 +228,8 @@ impl LifecycleDriver {
         });
     }
 
-    /// Continues with what has waited for the disk, until something needs it again.
+    /// Processes the inputs and outputs that were waiting for the disk, until one needs the disk
+    /// again.
     fn resume(&self) {
         self.0.is_storing.set(false);
         self.carry_out_all();

@@ -106,7 +106,7 @@ impl Launch {
         }
         start::check_new_member(&server)?;
         if server.node.read_only_mode || follower.is_some() {
-            // ZooKeeper's clients look for a server with a leader by this word.
+            // ZooKeeper's clients look for a server with a leader with this four-letter word.
             server.words.add("isro");
         }
         Ok(Self {
@@ -359,7 +359,7 @@ async fn start_node(
     if config.lease_reads {
         clock.keep_within(config.clock_drift_per_mille);
     }
-    // The driver applies this limit, because only it can tell sessions from HTTP requests.
+    // The driver applies this limit, because only it can distinguish sessions from HTTP requests.
     let connections = core::mem::replace(&mut config.connections, u32::MAX) as usize;
     let node = load::node(server.data.clone(), config, store.boot, clock.now()).await?;
     let signals = Arc::<DiskStatus>::default();
@@ -414,7 +414,7 @@ async fn drive(
         peers.send_candidacy(&node, true);
         let leave = async {
             leave(&node).await;
-            // A store that is cut short is as safe as a crash.
+            // An interrupted write of the record is as safe as a crash.
             let _ = timeout(FLUSH_LIMIT, peers.lifecycle().flush()).await;
         };
         // A second signal ends it at once.
@@ -440,7 +440,7 @@ async fn drive(
     outcome.inspect(|_| tracing::info!("stopped"))
 }
 
-/// Raises the limit of open files, and says if it is too low for all clients.
+/// Raises the limit of open files, and warns if it is too low for all clients.
 fn make_room_for_clients(connections: u32) {
     open_files::raise_limit();
     let room = open_files::room_for(Purpose::Session);

@@ -1,5 +1,5 @@
-//! What ZooKeeper's servers keep on their disks and send each other, for clusters that move here or
-//! back. `directory` reads the files of a server into a `tree`, and `snapshot` writes such a file.
+//! ZooKeeper's file formats and server-to-server protocol, for migrating from or back to ZooKeeper.
+//! `directory` reads the files of a server into a `tree`, and `snapshot` writes such a file.
 //! ZooKeeper's protocol for clients is in `api::zookeeper`.
 
 pub mod directory;

@@ -1,4 +1,4 @@
-//! Connections, whatever they carry: accepting and dialling, TLS, sockets, and the encodings that
+//! Protocol-independent networking: accepting and dialling, TLS, sockets, and the encodings that
 //! several protocols share.
 
 pub mod accept;

@@ -29,8 +29,8 @@ use nix::sys::statvfs::statvfs;
 use nix::sys::time::{TimeVal, TimeValLike};
 use nix::unistd::{geteuid, setgid, setuid};
 
-/// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere
-/// nothing changes.
+/// Lowers this thread's priority. Only Linux has per-thread priorities; elsewhere this does
+/// nothing.
 pub(crate) fn lower_priority() {
     #[cfg(target_os = "linux")]
     let _ = rustix::process::setpriority_process(None, 10);
@@ -53,8 +53,8 @@ impl Owner {
     }
 }
 
-/// Makes a process of root continue as the owner of `path`, or of the nearest directory above it
-/// that exists, so that the server can use the files that it creates there.
+/// Makes a process that runs as root continue as the owner of `path`, or of the nearest directory
+/// above it that exists, so that the server can use the files that it creates there.
 pub fn become_owner_of(path: &Path) -> io::Result<()> {
     let whole = std::path::absolute(path)?;
     let Some(nearest) = whole.ancestors().find_map(|path| path.metadata().ok()) else {
@@ -91,7 +91,8 @@ pub(crate) fn unreadable(path: &Path) -> String {
     format!("{} cannot be read", path.display())
 }
 
-/// Bytes that are free for this process on the disk of `path`; `None` if the system does not say.
+/// Bytes that are free for this process on the disk of `path`; `None` if the system does not report
+/// it.
 pub(crate) fn free_bytes(path: &Path) -> Option<u64> {
     let disk = statvfs(path).ok()?;
     // The types of the fields differ between systems.
@@ -104,7 +105,7 @@ pub(crate) fn free_bytes(path: &Path) -> Option<u64> {
 pub(crate) struct Usage {
     /// Processor time in milliseconds.
     pub(crate) cpu_ms: u64,
-    /// Bytes of memory at present; `None` if the system does not say.
+    /// The current memory in bytes; `None` if the system does not report it.
     pub(crate) memory_bytes: Option<u64>,
 }
 
@@ -119,7 +120,7 @@ impl Usage {
     }
 }
 
-/// Bytes of this process that are in memory. Only Linux tells them cheaply.
+/// The resident memory of this process. Only Linux reports it cheaply.
 fn resident_bytes() -> Option<u64> {
     #[cfg(target_os = "linux")]
     return Some(

@@ -1,18 +1,18 @@
 //! Connections between members.
 //!
 //! Each pair of members has two WebSocket connections: *control* for votes and heartbeats, *bulk*
-//! for entries and snapshots, so that heartbeats never wait for data. The member with the higher
-//! number dials. If it stays silent, the other one dials: a member that was removed while it was
-//! away is dialled by no other and must learn of its removal.
+//! for entries and snapshots, so that heartbeats never wait for data. The member with the higher ID
+//! dials. If it stays silent, the other one dials: nobody dials a member that was removed while it
+//! was down, but it must learn of its removal.
 //!
 //! The first frame each way is a handshake. All further frames are messages in the binary encoding
 //! of the core. A full queue drops messages and reports that to the node, which repeats what is
 //! needed.
 //!
-//! `admission` asks the lifecycle whether a peer may connect, and `credentials` tells members from
-//! others, if the settings give them something to prove. `roster` and `addresses` choose whom to
-//! dial, and where. `reports` and `question` carry what members say beside their nodes' messages.
-//! `memory` limits the queues, and counts what the connections hold.
+//! `admission` asks the lifecycle whether a peer may connect, and `credentials` authenticates
+//! members, if the settings have a secret or certificates. `roster` and `addresses` choose whom to
+//! dial, and where. `reports` and `question` carry what members exchange besides their nodes'
+//! messages. `memory` limits the queues, and counts what the connections hold.
 
 mod addresses;
 mod admission;
@@ -71,15 +71,15 @@ pub struct Peers(Rc<Shared>);
 
 struct Shared {
     lifecycle: LifecycleDriver,
-    /// What this member says of its addresses.
+    /// The addresses that this member advertises.
     advertised: RefCell<Advertised>,
-    /// This process, as another one may claim to be the same member.
+    /// This process's identity, because another one may claim to be the same member.
     process: RefCell<Option<Process>>,
     warnings: Warnings,
     /// Why the last lookup of a server's name has failed.
     failed_lookups: RefCell<BTreeMap<NodeId, String>>,
     budget: Cell<Budget>,
-    /// No setting of a server changes those that concern peers.
+    /// The default limits. No server setting changes those that concern peers.
     limits: Limits,
     held: Total,
     is_warming_up: Cell<bool>,
@@ -90,7 +90,7 @@ struct Shared {
     members: RefCell<Configuration>,
     changes: ChangeLog,
     encoded: LastAppend,
-    /// What this member says when others ask. Absent before its HTTP port is served.
+    /// Answers other members' requests. Absent until the HTTP port is served.
     answerer: OnceCell<Answerer>,
 }
 
@@ -101,7 +101,7 @@ struct Peer {
     listed: String,
     /// Where this member reached the peer last; empty if only the peer has dialled.
     dialled: RefCell<String>,
-    /// What the peer said of itself in its last handshake.
+    /// The addresses that the peer advertised in its last handshake.
     advertised: RefCell<Advertised>,
     lanes: [Lane; 2],
     traffic: Traffic,
@@ -112,7 +112,7 @@ struct Peer {
     process: RefCell<Option<Process>>,
     /// The peer's clock, in microseconds ahead of that of this member.
     clock: Cell<Option<i64>>,
-    /// Whether the peer's disk is nearly full, as it says.
+    /// Whether the peer reports that its disk is nearly full.
     is_disk_nearly_full: Cell<bool>,
     /// The peer's memory budget, from its last handshake.
     budget: Cell<Budget>,
@@ -181,7 +181,7 @@ impl Peers {
             .collect()
     }
 
-    /// Numbers of the other members and their HTTP addresses, as HOST:PORT.
+    /// The IDs of the other members and their HTTP addresses, as HOST:PORT.
     #[must_use]
     pub fn addresses(&self) -> Vec<(NodeId, String)> {
         let peers = self.0.peers.borrow();
@@ -207,7 +207,7 @@ impl Peers {
         &self.0.is_warming_up
     }
 
-    /// The number of this member.
+    /// The ID of this member.
     pub(crate) fn own_id(&self) -> NodeId {
         self.lifecycle().id()
     }
@@ -243,7 +243,7 @@ impl Network for Shared {
     }
 }
 
-/// The driver's way to the other members.
+/// The driver's handle for sending to the other members.
 pub(crate) struct Links {
     peers: Peers,
 }

@@ -20,7 +20,7 @@ use crate::os::text_file::text_of;
 /// The settings that protect a server.
 #[derive(Clone, Default, Debug)]
 pub struct Security {
-    /// The certificate chain and the private key of this server. With them, all ports take TLS.
+    /// The certificate chain and the private key of this server. With them, all ports accept TLS.
     pub certificate: Option<PathBuf>,
     /// See `certificate`.
     pub key: Option<PathBuf>,
@@ -28,19 +28,19 @@ pub struct Security {
     pub authorities: Option<PathBuf>,
     /// Whether clients are asked for a certificate.
     pub client_certificates: ClientCertificates,
-    /// Whether clients may connect without TLS all the same.
+    /// Whether clients may connect without TLS anyway.
     pub allows_plain_clients: bool,
-    /// Whether members may connect without TLS, secret or certificate all the same.
+    /// Whether members may connect without TLS, secret or certificate anyway.
     pub allows_plain_members: bool,
-    /// The text by which members recognise each other.
+    /// The shared secret by which members authenticate each other.
     pub member_secret: Option<Secret>,
     /// The authorities whose certificates only members have.
     pub member_authorities: Option<PathBuf>,
-    /// The text that makes the sender of an HTTP request an administrator.
+    /// The token that makes the sender of an HTTP request an administrator.
     pub admin_token: Option<Secret>,
     /// The subjects of the certificates that make a client an administrator.
     pub admin_certificates: Vec<String>,
-    /// HOST:PORT of the port that alone takes administration.
+    /// HOST:PORT of the only port that accepts administration.
     pub admin_listen: Option<String>,
     /// What only administrators see.
     pub closed: Vec<Part>,
@@ -54,7 +54,7 @@ pub struct Security {
     pub(crate) has_open_member_port: bool,
     /// The warning about secrets in files that every user can read.
     pub(crate) readable_secrets: Option<String>,
-    /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
+    /// Whether the port of `zk-listen` accepts TLS, if that differs from the HTTP port.
     pub(crate) zk_tls: Option<PortTls>,
     /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and
     /// `key`.
@@ -92,7 +92,7 @@ pub struct StoreFile {
     pub(crate) password: Option<Secret>,
 }
 
-/// Whether a port of a server with a certificate takes TLS.
+/// Whether a port of a server with a certificate accepts TLS.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum PortTls {
     Off,
@@ -100,15 +100,15 @@ pub(crate) enum PortTls {
     Required,
 }
 
-/// Whether clients are asked for a certificate, in ZooKeeper's words.
+/// Whether clients are asked for a certificate, in ZooKeeper's terms.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum ClientCertificates {
-    /// They are not.
+    /// No certificate is requested.
     None,
-    /// They are, and may have none.
+    /// A certificate is requested, but optional.
     #[default]
     Want,
-    /// They are, and must have one.
+    /// A certificate is required.
     Need,
 }
 
@@ -123,12 +123,12 @@ pub enum Part {
     Status,
 }
 
-/// A text that is never shown.
+/// A string that is never shown.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Reads a secret: the text itself, or `@FILE` for a file that holds it.
+    /// Reads a secret: the value itself, or `@FILE` for a file that holds it.
     ///
     /// # Errors
     /// If the file cannot be read, or the secret is empty.
@@ -147,18 +147,18 @@ impl Secret {
         }
     }
 
-    /// The text, without a byte-order mark and blanks around it. It must not reach a log or an
-    /// error.
+    /// The value, without a byte-order mark and surrounding whitespace. It must not reach a log or
+    /// an error.
     pub(crate) fn text(&self) -> &str {
         self.0.trim_start_matches('\u{FEFF}').trim()
     }
 
-    /// The text as versions up to 0.1.1 read it, whose members must still recognise this one.
+    /// The value as versions up to 0.1.1 read it, whose members must still recognise this one.
     pub(crate) fn untrimmed(&self) -> &str {
         self.0.trim_end_matches(['\r', '\n'])
     }
 
-    /// The text as a bearer token.
+    /// The value as a bearer token.
     ///
     /// # Errors
     /// If an HTTP header cannot carry it.
@@ -193,7 +193,7 @@ impl Security {
     }
 
     pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
-        // Comparing hashes takes no longer for a token that begins in the right way.
+        // Compare hashes, so that timing does not reveal how much of a token is right.
         let mut tokens = self.admin_token.iter().chain(&self.other_admin_tokens);
         tokens.any(|token| Sha256::digest(token.text()) == Sha256::digest(given.trim_ascii()))
     }
@@ -203,7 +203,7 @@ impl Security {
         self.allows_plain_members || self.allows_plain_members_with_secret
     }
 
-    /// Whether members recognise each other.
+    /// Whether members authenticate each other.
     pub(crate) const fn guards_members(&self) -> bool {
         self.member_secret.is_some() || self.member_authorities.is_some()
     }
@@ -228,7 +228,7 @@ impl Security {
         known.any(|known| short(known) == short(subject))
     }
 
-    /// Adds to `wrong` what does not fit together.
+    /// Adds an error to `wrong` for each invalid or conflicting setting.
     pub(crate) fn check(&self, wrong: &mut Vec<String>) {
         if let Some(Err(why)) = self.admin_token.as_ref().map(Secret::token) {
             wrong.push(format!("--admin-token {why}"));

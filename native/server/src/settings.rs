@@ -2,7 +2,7 @@
 //! precedence.
 //!
 //! `table` has one entry for each setting. All values are checked before the server touches its
-//! data directory, and every mistake is reported at once.
+//! data directory, and all errors are reported at once.
 
 mod readable_secrets;
 pub(crate) mod reload;
@@ -217,7 +217,7 @@ fn parse(text: &str) -> anyhow::Result<Settings> {
     Settings::try_from(table).map_err(anyhow::Error::msg)
 }
 
-/// Adds to `wrong` what is wrong with settings that are valid each by itself.
+/// Adds an error to `wrong` for each conflict between settings that are valid on their own.
 fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     let (node, members) = (&server.node, &server.members);
     let is_unlisted =
@@ -295,7 +295,7 @@ impl TryFrom<toml::Table> for Settings {
     }
 }
 
-/// The texts of a TOML value, if it has the type of the setting.
+/// The strings of a TOML value, if it has the type of the setting.
 fn texts(wanted: &Value, value: toml::Value) -> Option<Vec<String>> {
     let text = match (wanted, value) {
         (Value::Number(..) | Value::Size(..), toml::Value::Integer(number)) => number.to_string(),
@@ -548,7 +548,7 @@ mod tests {
     fn flags_win_over_the_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("settings");
-        // As editors of Windows save it.
+        // With a byte-order mark and CRLF, as Windows editors save it.
         let text = "\u{FEFF}id = 1\r\ndata = 'file'\r\nheartbeat-ms = 20\r\n\r\n";
         std::fs::write(&path, text).unwrap();
         let flags = Settings([("data", vec!["flag".into()])].into());

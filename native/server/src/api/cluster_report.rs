@@ -43,16 +43,16 @@ pub(crate) use self::survey::{Survey, SurveyRequest, Viewer};
 pub(crate) use self::top::top;
 pub(crate) use self::watch_cursor::WatchListCursor;
 
-/// Time in which a member answers a question that needs a search.
+/// The timeout for a request that needs a search on another member.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);
-/// More than a leadership transfer takes on slow disks.
+/// The timeout for a leadership transfer, which is more than one takes on slow disks.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(60);
 
-/// What one member asks another. An answer that is null means that there is none.
+/// A request from one member to another. A null reply means that there is no answer.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Question {
-    /// What the member does and holds.
+    /// The member's status report.
     Report,
     /// The metrics of its last hour.
     #[serde(rename = "figures")]
@@ -61,21 +61,21 @@ pub(crate) enum Question {
     Sessions(SessionFilter),
     /// Its clients and members without TLS.
     Plain(SessionFilter),
-    /// What they watch.
+    /// Its clients' watches.
     Watches(WatchFilter),
-    /// That the leader transfers its leadership, to this member or to any.
+    /// Asks the leader to transfer its leadership, to this member or to any.
     Transfer(Option<u64>),
     /// The report of a member that the asker has no link to.
     ReportOf(u64),
     /// This many of its busiest clients, and its busiest paths.
     Top(usize),
-    /// That it disconnects some clients.
+    /// Asks it to disconnect some clients.
     Disconnect(DisconnectQuery),
     /// The first part of its flight recording, or the one that follows.
     Recording(Option<u64>),
 }
 
-/// Answers the questions of members and takes samples, for as long as it is polled.
+/// Answers other members' requests and samples the metrics, for as long as it is polled.
 pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
     let metric_history = Rc::new(RefCell::new(MetricHistory::default()));
     let recordings = Rc::new(Outgoing::default());
@@ -137,12 +137,12 @@ async fn answer(
             let node = peers.lifecycle().node();
             json!(node.and_then(|node| recordings.part(&node, number)))
         }
-        // It is of a later version.
+        // The request is from a later version.
         Err(_) => Value::Null,
     }
 }
 
-/// The figures of a member.
+/// The metrics history of a member.
 ///
 /// # Errors
 /// Why they are not known.
@@ -169,7 +169,7 @@ pub(crate) async fn recording(
     serde_json::from_value(answer).map_err(|error| error.to_string())
 }
 
-/// Has the leader transfer its leadership.
+/// Asks the leader to transfer its leadership.
 ///
 /// # Errors
 /// Why it did not.
@@ -181,10 +181,10 @@ pub(crate) async fn transfer(peers: &Peers, leader: NodeId, to: Option<u64>) -> 
     }
 }
 
-/// Has a member disconnect some of its clients.
+/// Asks a member to disconnect some of its clients.
 ///
 /// # Errors
-/// Why it is not known that it did.
+/// Why the member did not confirm it.
 pub(crate) async fn disconnect(
     peers: &Peers,
     member: NodeId,
@@ -229,7 +229,7 @@ async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, St
     }
 }
 
-/// Asks all members for their parts. Those without an answer come second.
+/// Asks all members for their parts. Returns the replies, and the members that did not reply.
 async fn ask_all(
     peers: &Peers,
     members: Vec<NodeId>,

@@ -59,7 +59,7 @@ use self::site::SiteHandle;
 #[doc(hidden)]
 pub use self::v1::no_route;
 
-/// The HTTP ports that a server may have beside its main one.
+/// The HTTP ports that a server may have in addition to its main one.
 #[derive(Default)]
 pub(crate) struct SidePorts {
     pub(crate) administration: Option<TcpListener>,
@@ -100,8 +100,8 @@ pub(crate) async fn serve_behind(
         .route("/peer", get(member))
         .route("/ws", get(client_upgrade::accept))
         .merge(commands.clone())
-        // The page asks for this file to learn whether a server gives it. In a folder of files it
-        // has another text.
+        // The page requests this file to learn whether a server is serving it. A static copy of the
+        // page has different contents here.
         .route("/place.txt", get(async || "server\n"))
         .route(
             "/",

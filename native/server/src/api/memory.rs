@@ -78,7 +78,7 @@ pub(crate) fn warning(budget: Budget, view: View<'_>) -> Option<Warning> {
     Some(Warning::new(kind, message))
 }
 
-/// Watches and connections are on this member only, so its own budget counts.
+/// Watches and connections are on this member only, so its own budget applies.
 fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
     let tree = view.machine().tree().counted_bytes();
     let clients = view.client_bytes() + CONNECTION_BYTES.load(Ordering::Relaxed);

@@ -3,7 +3,7 @@
 
 use otterkeeper_node::request::{Change, Request};
 
-/// Within `request-bytes`, only parts with hardly any path can exceed this.
+/// Within `request-bytes`, only parts with very short paths can exceed this.
 fn limit(request_bytes: usize) -> usize {
     request_bytes.max(1 << 20) / 8
 }

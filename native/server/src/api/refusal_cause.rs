@@ -1,4 +1,4 @@
-//! The sentences that explain why the node refused a client, for protocols with room for one.
+//! Messages that explain why the node refused a client, for protocols that can carry one.
 
 use otterkeeper_node::node::{CloseCause, Outage, RefusalCause};
 

@@ -18,7 +18,7 @@ use crate::telemetry::incidents::Incident;
 pub(super) enum Broken {
     /// The client closed the connection, or the socket failed.
     Gone,
-    /// It must be reset and drop what it holds, as this sentence about the client says.
+    /// It must be reset, and drop its buffers. The message describes what the client did.
     Evicted(Incident, String),
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Sender<'a> {
 }
 
 impl Sender<'_> {
-    /// Writes the buffer as far as the socket takes it and the session's lease permits. Returns
+    /// Writes the buffer as far as the socket accepts it and the session's lease permits. Returns
     /// whether everything is written.
     pub(super) fn write(
         &self,

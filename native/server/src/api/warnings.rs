@@ -1,4 +1,4 @@
-//! What a server wants its operator to know. The status lists it, and `doctor` prints it.
+//! Warnings for a server's operator. The status lists them, and `doctor` prints them.
 
 use otterkeeper_api::status::Warning;
 use otterkeeper_node::lifecycle::PeerTrust;
@@ -57,7 +57,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
                 .map(of_kind(Warning::LATE_WRITE)),
         );
     });
-    // The leader speaks for all members, but a server with the leader's own number greets only the
+    // The leader speaks for all members, but a server with the leader's own ID greets only the
     // others.
     let leader = peers.lifecycle().with_view(|view| view.leader()).flatten();
     let mut applicants = membership::applicants(peers);

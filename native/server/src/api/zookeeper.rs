@@ -60,7 +60,8 @@ struct Server {
     listen_backlog: Cell<Option<i32>>,
     started: Instant,
     scratch: conn::Scratch,
-    /// An empty out-buffer for long replies, or that of the connection which has borrowed it.
+    /// A spare output buffer for long replies. While it is lent out, this holds the borrower's own
+    /// buffer.
     lent: RefCell<Vec<u8>>,
     latency: Latency,
     connections: RefCell<BTreeMap<ConnId, Peer>>,
@@ -70,8 +71,8 @@ struct Server {
     forgotten: Cell<(u64, u64)>,
 }
 
-/// What monitoring made for ZooKeeper asks a server, beside the port for ZooKeeper's clients. Empty
-/// until the server has a node.
+/// The server's state for monitoring tools made for ZooKeeper, outside the ZooKeeper client port.
+/// Empty until the server has a node.
 #[derive(Clone, Default)]
 pub(crate) struct Monitor(Rc<OnceCell<Rc<Server>>>);
 
@@ -82,7 +83,7 @@ impl Monitor {
         facts.mode.is_some().then_some(facts)
     }
 
-    /// What the word `mntr` says, without the prefix of its keys.
+    /// The output of `mntr`, without the prefix of its keys.
     pub(crate) fn values(&self) -> Vec<(String, String)> {
         let Some(server) = self.0.get() else {
             return Vec::new();
@@ -203,7 +204,7 @@ pub(crate) async fn serve_behind(endpoint: Rc<Endpoint>, listener: TcpListener, 
             }
             let ids = endpoint.security().identities(proof.subject.as_deref());
             let security = Arc::clone(endpoint.security());
-            // Boxed, so that a silent connection reserves no room for it.
+            // Boxed, so that an idle connection does not reserve memory for this future.
             Box::pin(conn::run(server, security, (stream, ticket), address, ids)).await;
         });
     }

@@ -1,4 +1,4 @@
-//! What the servers of a cluster have said about themselves, or why they have not.
+//! The status that each server of a cluster has reported, or why it has not.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ impl From<serde_json::Error> for NoStatus {
 /// The status of one member.
 pub struct Answer {
     pub status: Status,
-    /// The same as the server sent it, with the fields of newer versions.
+    /// The status as the server sent it, including the fields of newer versions.
     pub json: Value,
     /// Why the member could not be asked, if another one has passed this on.
     pub relayed: Option<NoStatus>,
@@ -207,7 +207,7 @@ pub fn reported(member: &ClusterMember, base: &Status) -> Option<Status> {
     Some(status)
 }
 
-/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down, and a
+/// The answers of the servers `h:1`, `h:2` and so on. Null represents one that is down, and a
 /// string for a refusal.
 #[cfg(test)]
 pub(crate) fn answers_of(members: &[Value]) -> Answers {

@@ -8,7 +8,7 @@ use otterkeeper_api::top::{BusyClient, Order, Rates, Top};
 use super::Finding;
 use crate::os::quoting::inline;
 
-/// A member is busy from either of these rates on.
+/// A member counts as busy at or above either of these rates.
 const BUSY: Rates = Rates {
     requests_per_second: 2_000.0,
     bytes_per_second: 10_000_000.0,

@@ -20,7 +20,8 @@ struct Leadership {
     age_ms: u64,
 }
 
-/// The first election of a cluster is not among them. Several that nobody planned are a warning.
+/// Describes the recent elections, except the cluster's first. Several unplanned ones cause a
+/// warning.
 pub(super) fn recent(cluster: &Cluster) -> Option<Finding> {
     let leaderships = leaderships(cluster);
     let pairs = leaderships.windows(2).rev();

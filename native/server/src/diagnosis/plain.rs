@@ -18,7 +18,7 @@ pub fn allowed_at(answers: &Answers) -> Option<&String> {
     Some(server)
 }
 
-/// Judges the connections without TLS, which `server` has gathered from the whole cluster.
+/// Examines the connections without TLS, which `server` has gathered from the whole cluster.
 pub fn examine(server: &str, plain: Result<Sessions, String>) -> Vec<Finding> {
     match plain {
         Ok(plain) => findings(&plain),

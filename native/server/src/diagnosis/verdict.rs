@@ -89,7 +89,7 @@ fn why_no_leader(answers: &Answers) -> String {
     messages.join(". ")
 }
 
-/// What will happen to a member, and what that waits for.
+/// What will happen to a member, and what that change is waiting for.
 pub fn outlook(change: &PendingChange) -> String {
     let (what, condition) = match change.role {
         Some(role) => (format!("becomes a {role}"), "it has caught up"),

@@ -10,11 +10,11 @@ use super::answers::{Answers, statuses};
 
 /// How many log entries a follower may lag before it is reported.
 const USUAL_LAG: u64 = 1_000;
-/// How often the cluster is looked at before a lag counts as lasting.
+/// How many times the cluster is polled before a lag counts as persistent.
 const LOOKS: usize = 4;
 
 /// The members' reports, which `look` gets from `asked`. Under load, a member is often behind for a
-/// moment, so this looks again before it settles for that.
+/// moment, so this polls again before it reports a lag.
 pub async fn settled_cluster<F: Future<Output = Option<Cluster>>>(
     asked: &Status,
     answers: &Answers,

@@ -48,7 +48,7 @@ impl Schedule {
         Ok(())
     }
 
-    /// Why the schedule does not go with this data directory, if it does not.
+    /// Why the schedule conflicts with this data directory, if it does.
     pub(crate) fn conflict(&self, data: &Path) -> Option<String> {
         let directory = absolute(self.directory.as_ref()?).ok()?;
         let why =
@@ -58,7 +58,7 @@ impl Schedule {
     }
 }
 
-/// How the scheduled backups are going.
+/// The status of the scheduled backups.
 #[derive(Clone)]
 pub(crate) struct Progress {
     pub(crate) interval: Duration,
@@ -105,7 +105,7 @@ pub(crate) fn progress() -> Option<Progress> {
     lock().clone()
 }
 
-/// A sentence if the latest scheduled backup failed, or the last good one is older than two
+/// A warning if the latest scheduled backup failed, or the last good one is older than two
 /// intervals.
 pub(crate) fn warning() -> Option<String> {
     progress()?.warning(SystemTime::now())

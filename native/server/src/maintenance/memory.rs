@@ -13,7 +13,7 @@ use crate::driver::budget::Budget;
 use crate::os::Usage;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// A busy server gives free memory back at one of so many looks.
+/// A busy server returns free memory once per this many checks.
 const BUSY_LOOKS: u32 = 12;
 /// The time between two measurements while half of the budget is used.
 const TIGHT_EVERY: Duration = Duration::from_millis(250);
@@ -99,7 +99,7 @@ fn is_tree_shared(view: View<'_>) -> bool {
     TREE_COPIES.load(Ordering::Relaxed) > 0 || view.holds_frozen_copy()
 }
 
-/// Gathers what other threads have freed of this one's memory, and may return free memory to the
+/// Collects this thread's memory that other threads have freed, and may return free memory to the
 /// system. By itself the allocator does so only while it is busy.
 #[cfg_attr(not(feature = "mimalloc"), expect(unused_variables))]
 fn collect(gives_back: bool) {

@@ -1,5 +1,5 @@
-//! How many requests this server answers, how fast, and what it holds: a sample every ten seconds,
-//! kept for an hour in memory.
+//! This server's request rates, latencies and sizes: a sample every ten seconds, kept for an hour
+//! in memory.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ use crate::telemetry::durations::{Durations, LOG_WRITES, Operation, Tally};
 
 /// Time between two samples.
 pub(crate) const EVERY: Duration = Duration::from_secs(10);
-/// Samples of an hour.
+/// The number of samples in an hour.
 const KEPT: usize = 360;
 
 /// What a server has done since its process started.
@@ -46,10 +46,10 @@ impl Totals {
     }
 }
 
-/// What is known of one stretch of time. What was not measured is absent.
+/// The metrics of one interval. Values that were not measured are absent.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 struct Sample {
-    /// Writes and reads a second.
+    /// Writes and reads per second.
     writes: f64,
     reads: f64,
     write_ms: Option<f64>,
@@ -91,7 +91,7 @@ fn rounded(value: f64) -> f64 {
 /// The samples of the last hour.
 #[derive(Default)]
 pub(crate) struct MetricHistory {
-    /// Oldest first. A stretch in which the server had no node has no sample.
+    /// Oldest first. An interval in which the server had no node has no sample.
     samples: VecDeque<Option<Sample>>,
     last: Option<(Instant, Totals)>,
     until_ms: u64,
@@ -118,7 +118,7 @@ impl MetricHistory {
         self.push(sample, now_ms);
     }
 
-    /// Leaves gaps for the samples that were not taken, because the process stood still for so
+    /// Leaves gaps for the samples that were not taken, because the process was paused for this
     /// long.
     fn skip(&mut self, passed: Duration) {
         let due = (passed.as_secs_f64() / EVERY.as_secs_f64()).round() as usize;
@@ -134,7 +134,7 @@ impl MetricHistory {
         self.until_ms = now_ms;
     }
 
-    /// The samples as lists, one for each figure, newest last.
+    /// The samples as lists, one for each metric, newest last.
     pub(crate) fn samples(&self) -> Samples {
         Samples {
             every_s: EVERY.as_secs(),

@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpSocket};
 /// lowers it to its own limit.
 const BACKLOG: u16 = u16::MAX;
 
-/// `dual_stack` lists the settings in which 0.0.0.0 stands for IPv6 too.
+/// `dual_stack` lists the settings in which 0.0.0.0 covers IPv6 too.
 pub(super) async fn bind(
     flag: &str,
     address: &str,

@@ -1,5 +1,5 @@
-//! Remembers beside the settings file that a data directory has held a cluster. That file outlives
-//! a lost volume, so that the server then founds no empty cluster.
+//! Records, in a file next to the settings file, that a data directory has held a cluster. That
+//! file outlives a lost volume, so the server then does not found an empty cluster.
 //!
 //! Lines are only appended: servers may share their settings, and a service may write to nothing in
 //! that folder but this file. The last line for a directory counts.
@@ -75,7 +75,7 @@ pub(super) async fn write(server: &Setup, lifecycle: &LifecycleDriver) {
 
 fn append(path: &Path, line: &str) -> io::Result<()> {
     let mut file = OpenOptions::new().create(true).append(true).open(path)?;
-    // The blank line ends one that an editor or a crash has left open.
+    // The leading newline terminates a line that an editor or a crash has left unfinished.
     let start = if file.metadata()?.len() == 0 {
         HEADER
     } else {

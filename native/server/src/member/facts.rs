@@ -48,7 +48,7 @@ impl Host {
         let mut logged = Logged::default();
         loop {
             self.report_disk_space().await;
-            // Lets the node take the report.
+            // Lets the node process the report.
             yield_now().await;
             self.node.with_view(|view| {
                 logged.log_failed_transfer(view);
@@ -77,7 +77,7 @@ impl Host {
         };
         self.snapshot.set((in_force, length));
         let mut space = DiskSpace::default();
-        // A disk that does not say how full it is has room.
+        // If the free space is unknown, assume that there is room.
         space.free = free.unwrap_or(u64::MAX);
         space.reusable = reusable_bytes();
         space.reserve = self.disk_reserve;

@@ -21,7 +21,7 @@ pub(super) fn refusal(server: &Setup) -> Option<String> {
     ))
 }
 
-/// Call it before the member serves a client.
+/// Deletes the file that permits the import. Call it before the member serves a client.
 pub(super) async fn spend(server: &Setup) -> anyhow::Result<()> {
     let Some(permit) = &server.import_once else {
         return Ok(());

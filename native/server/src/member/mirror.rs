@@ -26,7 +26,7 @@ pub struct Source {
     pub client_addresses: Vec<(u64, String)>,
     /// Servers that are down for good.
     pub dead: Vec<u64>,
-    /// Whether to take over without waiting for an order.
+    /// Whether to take over without waiting for an operator's request.
     pub take_over: bool,
     /// Whether the take-over may do without ZooKeeper's logins.
     pub accepts_login_loss: bool,
@@ -89,7 +89,8 @@ fn needs_copy(server: &Setup, intent: &Intent) -> anyhow::Result<bool> {
     Ok(record::would_fill(&settings(server), intent, stored)?)
 }
 
-/// Whether an older release added this member to a cluster that began empty. Only its log can tell.
+/// Whether an older release added this member to a cluster that began empty. Only its log shows
+/// that.
 fn began_empty(server: &Setup) -> anyhow::Result<bool> {
     let stopped = Identity::of_stopped(&server.data).ok();
     let Some(identity) = &stopped.filter(|identity| !identity.contacts.is_empty()) else {

@@ -82,7 +82,7 @@ impl Ports {
         })
     }
 
-    /// What the configuration says of this member's address for ZooKeeper's clients; empty without
+    /// This member's address for ZooKeeper's clients, as stored in the configuration; empty without
     /// a port for them.
     pub(super) fn client_address(&self, server: &Setup) -> io::Result<String> {
         if let Some(address) = &server.zk_advertise {

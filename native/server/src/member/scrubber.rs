@@ -68,7 +68,7 @@ impl Scrubber {
         is_checked
     }
 
-    /// Tells the node what is damaged. It answers damaged data with a new snapshot.
+    /// Tells the node what is damaged. It repairs damaged data by taking a new snapshot.
     async fn report(&self) {
         self.host.report_disk_space().await;
         let damage = found();
@@ -177,7 +177,7 @@ impl Scrubber {
 fn found() -> node::Damage {
     let mut damage = node::Damage::default();
     damage.directory = Damage::Directory.is_open();
-    // If the directory goes during a pass, its files look damaged too.
+    // If the directory disappears during a pass, its files look damaged too.
     damage.data = Damage::is_repairing() && !damage.directory;
     damage.metadata = Damage::Identity.is_open() && !damage.directory;
     damage

@@ -79,7 +79,7 @@ fn demands(server: &Setup) -> Demands {
     }
 }
 
-/// Fails if the settings are unsafe for a new member. That is no fault of the data directory, and
+/// Fails if the settings are unsafe for a new member. That is not the data directory's fault, and
 /// no restart helps.
 pub(super) fn check_new_member(server: &Setup) -> anyhow::Result<()> {
     match record::read(&server.data, server.node.id) {
@@ -100,7 +100,7 @@ fn logins(server: &Setup) -> Logins {
     }
 }
 
-/// A start that the lifecycle does not refuse, as far as that can be told without changing
+/// A start that the lifecycle does not refuse, as far as that can be determined without changing
 /// anything.
 pub(super) struct Start {
     pub(super) settings: Settings,

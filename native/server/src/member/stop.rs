@@ -12,23 +12,22 @@ use crate::driver::NodeHandle;
 
 /// How long another member may take to become the leader.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(3);
-/// How long the disk may take for the entries that are applied, and the time between two looks at
-/// it.
+/// How long the disk may take for the entries that are applied, and the time between two checks.
 const DISK_LIMIT: Duration = Duration::from_secs(1);
 const DISK_POLL: Duration = Duration::from_millis(2);
 
-/// Ctrl-C and SIGTERM, observed from the beginning on.
+/// Ctrl-C and SIGTERM, observed from start-up.
 pub(super) struct StopSignals {
     interrupt: Signal,
     terminate: Signal,
 }
 
 impl StopSignals {
-    /// Signals that are for people to send, and have no meaning here, do not end the server from
-    /// this call on.
+    /// Starts listening. From this call on, user signals that have no meaning here do not terminate
+    /// the server.
     pub(super) fn listen() -> io::Result<Self> {
         for kind in [SignalKind::user_defined1(), SignalKind::user_defined2()] {
-            // A signal that was listened for once never ends the process.
+            // Once a signal has had a handler, it no longer terminates the process.
             drop(signal(kind)?);
         }
         Ok(Self {
@@ -46,8 +45,8 @@ impl StopSignals {
     }
 }
 
-/// Hands over the leadership, sends the clients to the other members, and lets the disk reach what
-/// these clients saw.
+/// Hands over the leadership, disconnects the clients so that they move to other members, and waits
+/// until what they have seen is on disk.
 pub(super) async fn leave(node: &NodeHandle) {
     let has_led = hand_over(node).await;
     let clients = node.send_clients_away().await;

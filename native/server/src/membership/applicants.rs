@@ -13,7 +13,7 @@ fn still_runs(id: NodeId) -> String {
     )
 }
 
-/// The servers that wait, in the order of their numbers.
+/// The servers that wait, ordered by ID.
 pub(crate) fn applicants(peers: &Peers) -> Vec<Applicant> {
     peers.lifecycle().look(Lifecycle::applicants)
 }

@@ -15,7 +15,7 @@ use crate::peer::{Peers, Suspicion};
 use crate::telemetry::log_limit::Warnings;
 
 const REPORT_EVERY: Duration = Duration::from_secs(1);
-/// Reports in a row after which a peer without connections is logged as lost.
+/// The number of consecutive reports after which a peer without connections is logged as lost.
 const LOST_AFTER: u32 = 3;
 
 /// A member that is not connected.

@@ -121,7 +121,8 @@ async fn answers(peers: &Peers, member: &Member, address: &str) -> bool {
     reply.replica.number() == member.replica && reply.process == process
 }
 
-/// The members whose addresses this one sees to, and the version of the configuration.
+/// The members whose addresses this member is responsible for, and the version of the
+/// configuration.
 fn entrusted(view: &View<'_>) -> Option<(Index, Vec<Member>)> {
     let (own, leader) = (view.id(), view.leader()?);
     let members = view.machine().members();

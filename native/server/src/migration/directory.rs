@@ -127,7 +127,7 @@ impl Server {
         self.snapshots.iter().chain(&self.logs).map(size).collect()
     }
 
-    /// Takes a `dataDir` or its `version-2`.
+    /// Accepts a `dataDir` or its `version-2`.
     pub(super) fn find(directory: &Path) -> io::Result<Self> {
         let inner = directory.join("version-2");
         let is_outer = inner.is_dir() && !directory.ends_with("version-2");
@@ -167,7 +167,8 @@ impl Server {
         self.snapshots.is_empty() && (before.logs.is_empty() || has_only_logs)
     }
 
-    /// How far the files go. Adds to `doubts` why the server may have gone further.
+    /// The last position in the files. Adds to `doubts` any reason why the server may have gone
+    /// further.
     pub(super) fn position(
         &self,
         bar: &ProgressBar,
@@ -271,8 +272,8 @@ impl Server {
         let first = self.logs.partition_point(|(zxid, _)| *zxid <= begin + 1);
         let (mut count, mut gap) = (0, None);
         for (at, (_, path)) in self.logs.iter().enumerate().skip(first.saturating_sub(1)) {
-            // Where the logs of two directories overlap, the later one has what the server went on
-            // with.
+            // Where the logs of two directories overlap, the later one has the history that the
+            // server continued.
             let end = self.logs.get(at + 1).map_or(u64::MAX, |(zxid, _)| *zxid);
             each(path, bar, |transaction| {
                 if (begin + 1..end).contains(&transaction.zxid) {

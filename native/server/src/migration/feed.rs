@@ -21,7 +21,7 @@ pub(super) struct Feed {
     jobs: UnboundedSender<Job>,
     /// The version of the znode that marks the mirror.
     version: i32,
-    /// The last zxid that was brought.
+    /// The last zxid that was copied into the cluster.
     zxid: u64,
     /// A zxid of the cluster itself, which must stay above ZooKeeper's.
     own: u64,
@@ -68,7 +68,7 @@ impl Feed {
         answer.recv().map_err(stopping)
     }
 
-    /// Tells the lifecycle, and returns the next task.
+    /// Reports an observation to the lifecycle, and returns the next task.
     pub(super) fn observe(&self, observation: Observation) -> io::Result<Task> {
         self.ask(|peers| peers.lifecycle().tell(Input::ZooKeeper(observation)))?;
         self.ask(task_of)
@@ -93,7 +93,7 @@ impl Feed {
         outcome.recv().map_err(stopping)
     }
 
-    /// Brings what has changed in the tree into the cluster.
+    /// Copies the tree's changes into the cluster.
     pub(super) fn bring_up(&mut self, tree: &mut Tree) -> io::Result<()> {
         let brought = self.try_to_bring_up(tree);
         if brought.is_err() {

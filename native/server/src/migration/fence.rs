@@ -12,7 +12,7 @@ use crate::os::address::host_port;
 use crate::settings::ClientPorts;
 use otterkeeper_node::lifecycle::{Held, PortState, PortTest, Ports, Survey};
 
-/// What the operator says about the servers, by their ids.
+/// What the operator has declared about the servers, by their IDs.
 pub(crate) struct Declared {
     pub(crate) file: ClientPorts,
     /// These replace the client addresses that follow from the configuration.

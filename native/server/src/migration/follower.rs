@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 const BETWEEN_TESTS: Duration = Duration::from_millis(200);
 const POLL: Duration = Duration::from_millis(10);
 
-/// A copy of a running ZooKeeper, and the way to its leader.
+/// A copy of a running ZooKeeper, and the means to reach its leader.
 pub struct Follower {
     pub(crate) mirror: Mirror,
     servers: BTreeMap<u64, ZooServer>,
@@ -68,7 +68,7 @@ impl Follower {
         })
     }
 
-    /// Has `cluster take-over` print this warning.
+    /// Makes `cluster take-over` print this warning.
     pub(crate) fn add_caveat(&mut self, caveat: String) {
         self.progress.caveats.push(caveat);
     }
@@ -82,7 +82,7 @@ impl Follower {
         )
     }
 
-    /// Copies all that ZooKeeper has.
+    /// Copies all of ZooKeeper's data.
     ///
     /// # Errors
     /// If nothing can be printed.
@@ -102,7 +102,7 @@ impl Follower {
         Ok(())
     }
 
-    /// Feeds the cluster from another thread, and returns once the cluster is no mirror.
+    /// Feeds the cluster from another thread, and returns once the cluster is no longer a mirror.
     pub(crate) async fn feed(self, peers: &Peers) {
         let is_ordered = Arc::clone(&self.is_ordered);
         let feed = Feed::start(peers.clone());
@@ -223,7 +223,7 @@ impl Follower {
         forget(&mut self.mirror, zxid);
         self.progress.fence.release();
         loop {
-            // ZooKeeper is meant to stop, so losing it is no news.
+            // ZooKeeper is meant to stop, so losing it is not worth reporting.
             let _ = follow(&mut self.mirror, &self.servers, |mirror, _| {
                 feed.observe(Observation::Write(mirror.tree.last_write))?;
                 forget(mirror, mirror.tree.zxid());
@@ -278,7 +278,7 @@ impl Progress {
         }))
     }
 
-    /// The work after each ping. Returns whether to go on with this connection.
+    /// The work after each ping. Returns whether to keep this connection.
     fn step(&mut self, mirror: &mut Mirror, server: &str, feed: &mut Feed) -> io::Result<bool> {
         if self.fence.demands_login() {
             mirror.tree.mark_login();
@@ -308,7 +308,7 @@ impl Progress {
     }
 }
 
-/// Follows the leader, whichever server it is, until `goes_on` says otherwise.
+/// Follows the leader, whichever server it is, until `goes_on` returns false.
 fn follow(
     mirror: &mut Mirror,
     servers: &BTreeMap<u64, ZooServer>,
@@ -340,7 +340,7 @@ fn candidates(mirror: &Mirror, servers: &BTreeMap<u64, ZooServer>) -> Vec<String
     all
 }
 
-/// Says how far the copy is, and what prevents a take-over.
+/// Reports the copy's progress, and what prevents a take-over.
 fn report(mirror: &Mirror, server: &str, obstacles: &[String]) -> io::Result<()> {
     let leads_to = mirror.leads_to.unwrap_or_default();
     let behind = leads_to.saturating_sub(mirror.tree.zxid());

@@ -6,7 +6,8 @@ use adler2::Adler32;
 
 use crate::net::jute::Decode;
 
-/// Memory is set aside in such steps, so that a wrong length is noticed before it takes much.
+/// Memory is allocated in steps of this size, so that a wrong length is noticed before it uses
+/// much.
 const STEP: usize = 64 << 10;
 
 pub(super) struct Input<R> {
@@ -81,7 +82,7 @@ impl<R: Read> Decode for Input<R> {
     }
 }
 
-/// The bytes are there, but they are not what they should be.
+/// The error for bytes that were read but are invalid.
 pub(super) fn malformed(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("it has {what}"))
 }

@@ -28,7 +28,7 @@ pub(crate) struct Survey {
     pub(crate) files: Fingerprint,
     /// The newest state, if it may be imported.
     pub(crate) data: Option<Inheritance>,
-    /// What could be read, in the terms of `srvr`.
+    /// What could be read, in the form that `srvr` reports.
     pub(crate) state: Served,
     /// What a start will do.
     pub(crate) summary: String,

@@ -36,11 +36,11 @@ impl Log {
         Ok(Self { input })
     }
 
-    /// The next transaction; `None` at the end. As in ZooKeeper, an entry that is not whole is the
+    /// The next transaction; `None` at the end. As in ZooKeeper, an entry that is incomplete is the
     /// end: the server was writing it when it stopped, and has not acknowledged it.
     ///
     /// # Errors
-    /// If an entry is damaged. The error names the place.
+    /// If an entry is damaged. The error names its position.
     pub(super) fn next(&mut self) -> io::Result<Option<Transaction>> {
         let at = self.input.at();
         let damaged = |why: &str| malformed(&format!("damage at byte {at}: {why}"));

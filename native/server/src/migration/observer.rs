@@ -1,5 +1,5 @@
 //! Follows the leader of a running ZooKeeper, as its observers do: it sends its snapshot, then each
-//! transaction once it is committed. An observer has no vote, and a leader takes one that its
+//! transaction once it is committed. An observer has no vote, and a leader accepts one that its
 //! configuration does not name.
 
 use core::time::Duration;
@@ -15,10 +15,10 @@ use crate::net::jute::{Decode as _, Write as _};
 use crate::net::tls::QuorumConnector;
 use crate::os::address::host_of;
 
-/// The leader sends something each half of its `tickTime`.
+/// The read timeout. The leader sends something every half `tickTime`.
 const SILENCE: Duration = Duration::from_secs(30);
 const CONNECT: Duration = Duration::from_secs(3);
-/// The number of an observer that no server has: they have one byte.
+/// This observer's ID. No real server has it, because their IDs fit into one byte.
 const OWN: i64 = 1_000;
 const PROTOCOL: i32 = 0x10000;
 
@@ -50,11 +50,11 @@ struct Packet {
 /// A copy of a running ZooKeeper's state.
 pub(crate) struct Mirror {
     pub(crate) tree: Tree,
-    /// The last zxid that the leader has given out; `None` until it says so.
+    /// The last zxid that the leader has issued; `None` until it reports one.
     pub(crate) leads_to: Option<u64>,
     /// The first such zxid on this connection.
     first_sign: Option<u64>,
-    /// How often the leader has said so on this connection.
+    /// How often the leader has reported its last zxid on this connection.
     pub(crate) signs: u64,
     /// The ensemble's configuration, as in `/zookeeper/config`. ZooKeeper 3.4 sends none.
     pub(crate) configuration: String,
@@ -85,13 +85,13 @@ impl Mirror {
     }
 
     /// Whether the copy has everything from before this connection. A busy leader is always a
-    /// little further.
+    /// little ahead.
     pub(crate) fn has_caught_up(&self) -> bool {
         self.first_sign.is_some_and(|zxid| zxid <= self.tree.zxid())
     }
 
-    /// Follows the server at this address, if it leads, until the connection ends or `goes_on` says
-    /// otherwise. It is asked whenever the leader has said how far it is.
+    /// Follows the server at this address, if it leads, until the connection ends or `goes_on`
+    /// returns false. That is called whenever the leader has reported its last zxid.
     ///
     /// # Errors
     /// If the server does not lead, when the connection ends, and whatever `goes_on` returns.
@@ -116,7 +116,8 @@ impl Mirror {
             }
             kind::DIFF => {}
             kind::TRUNC => {
-                // This copy has what the new leader never had. The next attempt gets a snapshot.
+                // This copy has transactions that the new leader never had. The next attempt gets a
+                // snapshot.
                 self.tree = Tree::new();
                 return Err(malformed("a history that diverges from this copy"));
             }
@@ -143,7 +144,7 @@ impl Mirror {
                 }
             }
             kind::INFORM => self.tree.apply(Transaction::read(&data)?),
-            // The number of a leader stands before the transaction.
+            // A leader's ID precedes the transaction.
             kind::INFORM_AND_ACTIVATE => {
                 let transaction = Transaction::read(data.get(8..).unwrap_or_default())?;
                 if let Change::SetData { data, .. } = &transaction.change {
@@ -210,7 +211,7 @@ impl Leader {
         Err(last)
     }
 
-    /// Says what this observer has, and returns the first zxid of the leader's epoch.
+    /// Sends this observer's last zxid, and returns the first zxid of the leader's epoch.
     fn introduce(&mut self, last: u64) -> io::Result<u64> {
         let mut own = Vec::new();
         own.long(OWN);
@@ -222,7 +223,7 @@ impl Leader {
         if answer.kind != kind::LEADER_INFO {
             return Err(malformed("sent a reply that a leader would not send"));
         }
-        // The epoch before, or -1, which counts for nothing.
+        // The previous epoch, or -1, which the leader ignores.
         self.send(kind::ACK_EPOCH, last, Some(&(-1_i32).to_be_bytes()))?;
         Ok(answer.zxid)
     }

@@ -1,4 +1,4 @@
-//! Judges ZooKeeper's files. `serve --check`, the swap and `import-zookeeper` all act on this one
+//! Assesses ZooKeeper's files. `serve --check`, the swap and `import-zookeeper` all act on this one
 //! verdict.
 
 use anyhow::{anyhow, bail};
@@ -8,7 +8,7 @@ use otterkeeper_node::lifecycle::Position;
 use super::directory::{Found, Server};
 
 pub struct Plan<'a> {
-    /// How far the newest files go.
+    /// The last position in the newest files.
     pub(crate) position: Position,
     /// The newest state that can be read, and whose it is.
     pub source: anyhow::Result<(&'a Server, Found)>,
@@ -17,7 +17,7 @@ pub struct Plan<'a> {
     pub notes: Vec<String>,
 }
 
-/// Reads the server with the newest state. If its files are damaged, the next one counts.
+/// Reads the server with the newest state. If its files are damaged, the next newest is used.
 ///
 /// # Errors
 /// If damage hides how far each of the servers got.

@@ -48,7 +48,7 @@ pub(super) fn probe(sockets: &[SocketAddr], asks: bool) -> State {
     }
 }
 
-/// What a running server has, according to `srvr`.
+/// A running server's state, according to `srvr`.
 #[derive(Clone, Copy)]
 pub(crate) struct Served {
     pub(crate) zxid: u64,
@@ -110,7 +110,7 @@ impl ClientPort {
         })
     }
 
-    /// The server's part in its ensemble, such as `leader` or `standalone`.
+    /// The server's role in its ensemble, such as `leader` or `standalone`.
     pub(crate) fn mode(&self) -> Option<String> {
         let answer = self.answer("srvr")?;
         let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));

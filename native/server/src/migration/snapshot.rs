@@ -24,7 +24,7 @@ use crate::storage::snapshots::file::MAX_EXPANSION;
 
 /// The number of the list that permits everything.
 const OPEN: i64 = -1;
-/// Bytes that are written at once.
+/// The number of bytes written at once.
 const CHUNK: usize = 1 << 18;
 
 /// Reads a file, which may be compressed as its name says.
@@ -168,7 +168,7 @@ fn put(out: &mut Vec<u8>, znode: &StoredZnode<'_>, acl_number: i64) {
     out.long(stat.pzxid.0.cast_signed());
 }
 
-/// Bytes on their way to a file.
+/// A buffered writer for a snapshot file.
 struct Output<'a, W> {
     to: &'a mut W,
     sum: Adler32,
@@ -176,7 +176,7 @@ struct Output<'a, W> {
 }
 
 impl<W: Write> Output<'_, W> {
-    /// Writes the bytes if there are more than this.
+    /// Flushes the buffer if it holds more than this many bytes.
     fn send(&mut self, more_than: usize) -> io::Result<()> {
         if more_than < self.bytes.len() {
             self.sum.write_slice(&self.bytes);
@@ -187,7 +187,8 @@ impl<W: Write> Output<'_, W> {
     }
 }
 
-/// Decompresses what Java's library for Snappy has written: a head, then blocks with their lengths.
+/// Decompresses what Java's library for Snappy has written: a header, then blocks with their
+/// lengths.
 struct Snappy<R> {
     from: R,
     block: io::Cursor<Vec<u8>>,

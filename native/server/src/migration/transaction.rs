@@ -53,7 +53,7 @@ pub(super) struct Create {
 }
 
 pub(super) const CONTAINER: u64 = 1 << 63;
-/// The mark of a time to live, which stands in the lower 40 bits.
+/// The marker of a TTL znode. The TTL itself is in the lower 40 bits.
 pub(super) const TTL: u64 = 0xFF << 56;
 
 impl Transaction {

@@ -1,5 +1,5 @@
 //! The znodes of a ZooKeeper server. Its transactions change them by ZooKeeper's own rules, because
-//! its snapshots are written while changes go on: the log after a snapshot repeats some that the
+//! its snapshots are written while changes continue: the log after a snapshot repeats some that the
 //! snapshot has already.
 
 use core::ops::Bound::{Excluded, Included, Unbounded};
@@ -27,11 +27,11 @@ const BATCH: usize = 256;
 #[derive(Default)]
 pub struct Tree {
     znodes: BTreeMap<Box<str>, Znode>,
-    /// Each list that a znode has, once.
+    /// The distinct ACLs of the znodes.
     lists: BTreeSet<Arc<[Acl]>>,
     /// The timeout of each session, in milliseconds.
     sessions: BTreeMap<u64, u32>,
-    /// The znodes of each session, and of each time to live: the owner alone does not always tell
+    /// The znodes of each session, and of each time to live: the owner alone does not always show
     /// which it is.
     owned: BTreeMap<u64, BTreeSet<Box<str>>>,
     /// The last change.
@@ -55,8 +55,8 @@ pub(super) struct Znode {
 pub(super) enum List {
     Open,
     Of(Arc<[Acl]>),
-    /// The snapshot does not have the list, because it is newer than the beginning of the snapshot.
-    /// The log has it.
+    /// The snapshot does not have the list, because it is newer than the start of the snapshot. The
+    /// log has it.
     Later,
 }
 
@@ -162,7 +162,7 @@ impl Tree {
         self.time_ms = self.time_ms.max(time_ms);
     }
 
-    /// Makes a change, as far as it has not been made.
+    /// Applies a change, except for the parts that the snapshot already includes.
     fn change(&mut self, change: Change, session: u64, moment: (u64, u64)) {
         match change {
             Change::Create(create) => self.create(create, moment),
@@ -254,7 +254,7 @@ impl Tree {
         let Some(old) = old else { return };
         self.forget(path, &old.stat);
         if 0 < old.stat.num_children {
-            // The snapshot has them from later changes, which come again.
+            // The snapshot has these znodes from later changes, which the log will replay.
             let (from, behind) = (format!("{path}/"), format!("{path}0"));
             let below = self
                 .znodes
@@ -281,7 +281,7 @@ impl Tree {
         self.changed.replace(BTreeSet::new())
     }
 
-    /// Forgets what has changed, because a mirror has taken over only a part of that.
+    /// Forgets what has changed, because a mirror has received only some of the changes.
     pub(super) fn forget_changed(&mut self) {
         self.changed = None;
     }
@@ -296,8 +296,8 @@ impl Tree {
         }
     }
 
-    /// The state of a new cluster with these znodes, the last entry that it includes, and the time
-    /// of that.
+    /// The state of a new cluster with these znodes, the last entry that it includes, and that
+    /// entry's time.
     ///
     /// # Errors
     /// If an access control list is missing.
@@ -313,7 +313,7 @@ impl Tree {
         Ok((machine, last, stamp))
     }
 
-    /// Like [`Tree::into_machine`], for a mirror, which goes on applying transactions to this tree.
+    /// Like [`Tree::into_machine`], for a mirror, which keeps applying transactions to this tree.
     pub fn build_machine(&mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
         let (mut machine, last, stamp) = self.begin_machine(secret)?;
         machine.extend_stored(
@@ -352,7 +352,7 @@ impl Tree {
         for path in ["/", path::ZOOKEEPER, path::QUOTA] {
             self.add_missing(path, List::Open);
         }
-        // Write permission on this one makes an administrator.
+        // Write permission on this znode makes a client an administrator.
         let read_only = self.list(acl::read_only());
         self.add_missing(path::CONFIG, read_only);
     }
@@ -397,7 +397,7 @@ impl Tree {
 }
 
 impl Znode {
-    /// This znode as a machine stores it.
+    /// This znode as the state machine stores it.
     fn stored<'a>(&'a self, path: &'a str) -> anyhow::Result<StoredZnode<'a>> {
         let acl = match &self.acl {
             List::Open => None,
@@ -431,7 +431,7 @@ const fn is_ttl(owner: u64) -> bool {
     owner >> 40 == TTL >> 40
 }
 
-/// Whether a znode of this state belongs to a session. Its owner alone does not always tell.
+/// Whether a znode of this state belongs to a session. Its owner alone does not always show that.
 pub(super) fn is_ephemeral(machine: &Machine, znode: &StoredZnode<'_>) -> bool {
     let is_of_session = || {
         let found = machine.tree().get(znode.path);

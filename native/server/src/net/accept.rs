@@ -124,7 +124,7 @@ fn renumbered(stream: TcpStream) -> TcpStream {
         .unwrap_or(stream)
 }
 
-/// Notes that a client was turned away for want of open files.
+/// Records that a client was refused for lack of file descriptors.
 pub(crate) fn turned_away(address: &str) {
     note(Incident::TooManyFiles, || {
         format!(

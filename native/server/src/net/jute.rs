@@ -158,11 +158,11 @@ pub(crate) trait Write {
     fn long(&mut self, value: i64);
     /// Appends length and bytes. Null has length -1.
     fn buffer(&mut self, value: Option<&[u8]>);
-    /// Appends length and text. A text is never null, because some clients cannot read null.
+    /// Appends a length-prefixed string. It is never null, because some clients cannot read null.
     fn text(&mut self, value: &str);
     /// Appends an ACL.
     fn acl(&mut self, list: &[Acl]);
-    /// Appends a list of texts.
+    /// Appends a list of strings.
     fn texts(&mut self, values: &[String]);
     /// Appends the 68 bytes of a Stat.
     fn stat(&mut self, stat: &Stat);

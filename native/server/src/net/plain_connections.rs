@@ -1,5 +1,5 @@
-//! The connections that only `--allow-plain` lets in, so that an operator can tell when it is safe
-//! to remove.
+//! The connections that only `--allow-plain` lets in, so that an operator can see when that flag is
+//! safe to remove.
 
 use std::collections::BTreeSet;
 use std::os::fd::RawFd;

@@ -9,11 +9,11 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use otterkeeper_node::request::CloseReason;
 use socket2::SockRef;
 
-/// The time that a client has to take the last bytes of a closed connection.
+/// The time that a client has to read the last bytes of a closed connection.
 pub(crate) const CLOSING_LIMIT: Duration = Duration::from_secs(2);
 /// The same if the connection is closed [at once](closes_at_once).
 pub(crate) const ABRUPT_LIMIT: Duration = Duration::from_millis(100);
-/// The output that the kernel may hold for a client beside what is on the wire.
+/// The output that the kernel may hold for a client in addition to what is in flight.
 const UNSENT_BYTES: usize = 128 << 10;
 
 /// Whether a connection that is closed for this reason drops its backlog. Its session may expire
@@ -32,15 +32,15 @@ pub(crate) const fn closes_at_once(reason: CloseReason) -> bool {
 pub(crate) struct Socket(pub(crate) RawFd);
 
 impl Socket {
-    /// Keeps a backlog in this process instead of the kernel, which would go on sending it after
-    /// the session's lease. It also shows soon that a slow client is reading. The kernel takes
+    /// Keeps a backlog in this process instead of the kernel, which would keep sending it after the
+    /// session's lease. It also shows soon that a slow client is reading. The kernel buffers
     /// `at_least` bytes if that is more than usual.
     pub(crate) fn buffer_little(self, at_least: usize) {
         let bytes = at_least.max(UNSENT_BYTES);
         self.limit_unsent(bytes.try_into().unwrap_or(i32::MAX));
     }
 
-    /// Lets the kernel take the last replies of a connection that ends in order, so that they
+    /// Lets the kernel buffer the last replies of a connection that closes gracefully, so that they
     /// outlive this process.
     pub(crate) fn buffer_much(self) {
         self.limit_unsent(i32::MAX);
@@ -59,8 +59,8 @@ impl Socket {
         let _ = SockRef::from(&self.borrow()).set_linger(Some(Duration::ZERO));
     }
 
-    /// Lets the system close the connection if its other end takes nothing for this time. On other
-    /// systems than Linux, the connection stays until their buffers are full.
+    /// Lets the system close the connection if its other end reads nothing for this time. On
+    /// systems other than Linux, the connection stays until their buffers are full.
     pub(crate) fn close_if_unread(self, limit: Duration) {
         #[cfg(target_os = "linux")]
         let _ = SockRef::from(&self.borrow()).set_tcp_user_timeout(Some(limit));
@@ -68,7 +68,7 @@ impl Socket {
         let _ = (self, limit);
     }
 
-    /// Whether the socket would take bytes now.
+    /// Whether the socket would accept bytes now.
     pub(crate) fn has_room(self) -> bool {
         let mut asked = [PollFd::new(self.borrow(), PollFlags::POLLOUT)];
         let _ = poll(&mut asked, PollTimeout::ZERO);

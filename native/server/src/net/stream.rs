@@ -11,13 +11,13 @@ use tokio::net::TcpStream;
 
 use super::plain_connections::Listed;
 
-/// A number that both ends of a connection with TLS know, and no other connection has.
+/// The TLS channel binding: a value that both ends know, and that is unique to the connection.
 pub(crate) type Binding = [u8; 32];
 
-/// What a port speaks.
+/// The protocol of a port.
 #[derive(Clone, Copy)]
 pub(crate) enum Protocol {
-    /// For members too.
+    /// HTTP, which members use too.
     Http,
     ZooKeeper,
 }
@@ -33,7 +33,7 @@ pub(crate) struct Proof {
     pub(crate) is_member: bool,
 }
 
-/// What a connection with TLS can do.
+/// The traits of a TLS stream.
 pub(crate) trait Encrypted: AsyncRead + AsyncWrite + AsRawFd + Unpin + Send {}
 
 impl<T: AsyncRead + AsyncWrite + AsRawFd + Unpin + Send> Encrypted for T {}

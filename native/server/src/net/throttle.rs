@@ -1,5 +1,5 @@
 //! Lets tasks take turns for work that many clients ask for at once, such as TLS handshakes and
-//! large replies. One thread does it beside the node, whose heartbeats must not wait.
+//! large replies. That work runs on the node's thread, whose heartbeats must not be delayed.
 
 use core::cell::{Cell, RefCell};
 use core::future::poll_fn;
@@ -11,7 +11,7 @@ use otterkeeper_node::flow;
 use tokio::task::{spawn_local, yield_now};
 
 pub(crate) struct Turns {
-    /// A task is known by the address in its waker.
+    /// The waiting tasks, each identified by the address in its waker.
     line: RefCell<flow::Turns<usize, Waker>>,
     is_renewing: Cell<bool>,
 }

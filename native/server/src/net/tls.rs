@@ -38,27 +38,27 @@ use crate::os::background;
 use crate::security::Security;
 use crate::telemetry::certificate_expiry::{self, Validity};
 
-/// The label by which both ends derive a number that no other connection has.
+/// The label from which both ends derive the TLS channel binding.
 const BINDING: &[u8] = b"EXPORTER-otterkeeper-members";
 
 /// The certificates of this server, and what follows from them for connections.
 pub(crate) struct Tls {
     files: Arc<Each<Source>>,
-    /// What the files held when they were read last.
+    /// The contents of the files when they were last read.
     contents: RefCell<Arc<Each<Content>>>,
     present: RefCell<Rc<Present>>,
     verifies_member_hosts: bool,
     skips_incoming_hosts: bool,
 }
 
-/// What new connections use.
+/// The TLS configuration for new connections.
 struct Present {
     http: TlsAcceptor,
     zookeeper: TlsAcceptor,
     connector: TlsConnector,
-    /// Tells the certificates of clients.
+    /// Verifies the certificates of clients.
     clients: Option<Arc<dyn ClientCertVerifier>>,
-    /// Tells the certificates of members.
+    /// Verifies the certificates of members.
     members: Option<Arc<dyn ClientCertVerifier>>,
     own: Vec<CertificateDer<'static>>,
     validities: Vec<Validity>,
@@ -69,7 +69,7 @@ impl Tls {
     /// Reads the files of the settings; `None` if they name no certificate.
     ///
     /// # Errors
-    /// If a file cannot be read, or the key does not fit the certificate.
+    /// If a file cannot be read, or the key does not match the certificate.
     pub(crate) fn load(security: &Security) -> io::Result<Option<Self>> {
         let Some(files) = Each::of(security) else {
             return Ok(None);
@@ -111,8 +111,8 @@ impl Tls {
                 .is_some_and(|own| inspect::allows_clients(own))
     }
 
-    /// Reads the files again. New connections use what they hold. Returns whether that is something
-    /// new. Also repeats the warnings about expiry when they are due.
+    /// Reloads the files for new connections, and returns whether they have changed. Also repeats
+    /// the warnings about expiry when they are due.
     ///
     /// # Errors
     /// If the files cannot be used. What they held before stays in use.

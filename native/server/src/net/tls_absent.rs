@@ -1,4 +1,4 @@
-//! In place of `tls` in a server that was built without the feature of that name.
+//! Replaces `tls` in a server that was built without the feature of that name.
 
 use std::{io, net};
 
@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use super::stream::{Binding, Encrypted, Proof, Protocol};
 use crate::security::{Security, StoreFile};
 
-/// There is none.
+/// Uninhabited, because this build has no TLS.
 pub(crate) enum Tls {}
 
 impl Tls {

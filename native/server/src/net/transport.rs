@@ -1,6 +1,5 @@
-//! What every connection passes first, to this server and to other members: TLS, if the server has
-//! a certificate. A port takes connections with TLS and without; the settings say which of the
-//! latter may stay.
+//! The first layer of every incoming and outgoing connection: TLS, if the server has a certificate.
+//! A port accepts connections with and without TLS; the settings decide which plain ones may stay.
 
 use core::future::poll_fn;
 use core::net::SocketAddr;
@@ -30,14 +29,14 @@ const HANDSHAKE_STEPS: usize = 16;
 
 /// Time for the handshake of TLS.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
-/// Time between two looks at the files of the certificates.
+/// The time between two checks of the certificate files.
 const RELOAD_EVERY: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection. No HTTP request begins with it, and no packet of
 /// ZooKeeper's protocol is so long.
 const HANDSHAKE: u8 = 0x16;
-/// The longest wait for a place in the next stage. Clients give up sooner.
+/// The longest wait for a slot in the next stage. Clients give up sooner.
 const PLACE_LIMIT: Duration = Duration::from_secs(30);
-/// How much of a connection's input is examined before it has a place. A probe sends less.
+/// How much of a connection's input is examined before it has a slot. A probe sends less.
 const PEEK_BYTES: usize = 1 << 10;
 
 #[derive(Clone)]
@@ -112,7 +111,7 @@ impl Endpoint {
         &self.tickets
     }
 
-    /// Lets a connection in, once it has sent something and there is a place for it. `None` if it
+    /// Lets a connection in, once it has sent something and there is a slot for it. `None` if it
     /// has ended, or was silent for `silence_limit`.
     pub(crate) async fn enter(
         &self,
@@ -143,13 +142,13 @@ impl Endpoint {
             let handshake = self.turns.run(tls.accept(stream, self.protocol));
             timeout(HANDSHAKE_LIMIT, handshake).await?
         };
-        // In a box, or the task of each connection would keep kilobytes of room for a handshake.
+        // Boxed, or every connection's task would reserve kilobytes for a handshake.
         match Box::pin(handshake).await {
             Ok((stream, proof)) => {
                 advance(Stage::Encrypted, false).await?;
                 Some((Stream::Encrypted(stream), proof))
             }
-            // Monitoring looks whether the port is open.
+            // Monitoring only checks whether the port is open.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => None,
             Err(error) => {
                 note(Incident::NoTls, || {
@@ -169,7 +168,7 @@ impl Endpoint {
         Stream::Tolerated { stream, _listed }
     }
 
-    /// Whether a client may stay that has proved this.
+    /// Checks whether a client with this TLS proof may stay connected.
     ///
     /// # Errors
     /// Why not.
@@ -186,8 +185,8 @@ impl Endpoint {
         }
     }
 
-    /// Connects to another member, with TLS if this server has a certificate. The binding is that
-    /// of the connection.
+    /// Connects to another member, with TLS if this server has a certificate. Also returns the TLS
+    /// channel binding.
     ///
     /// # Errors
     /// If there is no connection, or the certificate of the other end is not that of a member.
@@ -213,12 +212,12 @@ impl Endpoint {
         }
     }
 
-    /// Reads renewed certificates for as long as it is polled. `asked` ends when an operator asks
-    /// for that.
+    /// Reads renewed certificates for as long as it is polled. `asked` completes when an operator
+    /// requests a reload.
     pub(crate) async fn keep_fresh(&self, mut asked: impl AsyncFnMut()) {
         let mut logged = String::new();
         loop {
-            // A time that has passed is no error here.
+            // A timeout is not an error here.
             let _ = timeout(RELOAD_EVERY, asked()).await;
             let Some(tls) = &self.tls else { continue };
             match tls.reload().await {
@@ -241,7 +240,7 @@ impl Endpoint {
 /// Waits for input. Returns its first byte, and whether it is a plain request.
 async fn peek(stream: &TcpStream) -> Option<(u8, bool)> {
     poll_fn(|cx| {
-        // Not in the future, which every silent connection has.
+        // Kept out of the future's state, which every idle connection holds.
         let mut bytes = [0; PEEK_BYTES];
         let mut input = ReadBuf::new(&mut bytes);
         stream.poll_peek(cx, &mut input).map(|peeked| {

@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use super::socket::Socket;
 use crate::telemetry::incidents::{Incident, note};
 
-/// The time between two attempts to make way for a newcomer.
+/// The time between two attempts to make room for a new connection.
 const RETRY_EVERY: Duration = Duration::from_millis(20);
 
 /// The unidentified connections of all ports.
@@ -33,7 +33,7 @@ struct Shared {
     started: Instant,
     state: Mutex<State>,
     released: Notify,
-    /// Notified when a connection starts to wait for a place.
+    /// Notified when a connection starts to wait for a slot.
     contended: Notify,
 }
 
@@ -46,7 +46,7 @@ struct State {
 struct Tracked {
     socket: Socket,
     address: SocketAddr,
-    /// Set while its task waits for a place.
+    /// Set while its task waits for a slot.
     waker: Option<Waker>,
 }
 
@@ -96,7 +96,7 @@ impl Tickets {
         }
     }
 
-    /// Waits until a port has a place for a new connection.
+    /// Waits until a port has a slot for a new connection.
     pub(super) async fn wait_for_place(&self, port: u16) {
         while !self.state().connections.may_accept(port) {
             let closed = self.decide(|connections, now, socket, mut act| {
@@ -135,7 +135,7 @@ impl Tickets {
         let _ = timeout(RETRY_EVERY, self.0.released.notified()).await;
     }
 
-    /// Closes the connections whose places others wait for, as long as it is polled.
+    /// Closes the connections whose slots others wait for, as long as it is polled.
     pub(super) async fn enforce(&self) -> Infallible {
         loop {
             let contended = self.0.contended.notified();
@@ -210,7 +210,7 @@ impl Accepted {
         connections.may_idle(self.port, self.stage)
     }
 
-    /// A ticket for the present stage, even if its places are all taken.
+    /// A ticket for the present stage, even if its slots are all taken.
     pub(crate) fn ticket(&self) -> Ticket {
         self.take_ticket(Unidentified::insert)
     }
@@ -239,7 +239,7 @@ impl Accepted {
         Ticket(Some((self.tickets.clone(), id)))
     }
 
-    /// Waits for a place in the next stage. Returns false if the connection is closed instead.
+    /// Waits for a slot in the next stage. Returns false if the connection is closed instead.
     pub(crate) async fn advance(
         &mut self,
         ticket: &Ticket,

@@ -1,6 +1,6 @@
 //! Reads the frames of RFC 6455, for clients' and members' WebSockets. Each keeps the bytes in its
 //! own way: a client's count against its budget and can be overtaken by pings, and a member's long
-//! messages go straight to their final place.
+//! messages go straight to their final buffer.
 
 use std::io::Cursor;
 
@@ -11,7 +11,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 /// The protocol's limit on the payload of a ping, a pong or a close.
 pub(crate) const CONTROL_BYTES: usize = 125;
 
-/// How the other end has broken the protocol, as a sentence about it.
+/// A description of how the other end has violated the protocol.
 pub(crate) type Violation = &'static str;
 
 /// The header of a frame, and where its payload is.

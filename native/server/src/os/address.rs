@@ -1,11 +1,11 @@
-//! HOST:PORT, as settings and the command line name a server.
+//! Parses the HOST:PORT addresses that settings and the command line use.
 
 use core::net::{IpAddr, Ipv6Addr};
 
 /// The address with brackets around an IPv6 address, as URLs need them.
 ///
 /// # Errors
-/// If the text is not HOST:PORT.
+/// If the string is not HOST:PORT.
 pub fn host_port(address: &str) -> Result<String, String> {
     let split = address.rsplit_once(':');
     let valid = split.filter(|(host, port)| {
@@ -47,8 +47,7 @@ pub(crate) fn port_of(address: &str) -> Option<u16> {
     address.rsplit_once(':')?.1.parse().ok()
 }
 
-/// Whether the host stands for all addresses of a machine, so that nothing can connect to it from
-/// elsewhere.
+/// Whether the host is a wildcard address, so that nothing can connect to it from elsewhere.
 pub(crate) fn is_any(address: &str) -> bool {
     let host = host_of(address).parse::<IpAddr>();
     host.is_ok_and(|host| host.is_unspecified())

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf, absolute};
 
 use tempfile::{Builder, TempPath};
 
-/// The ending of a file that is still being written.
+/// The suffix of a file that is still being written.
 pub(crate) const PARTIAL: &str = ".part";
 
 /// Dropping it before [`Self::keep`] deletes what was written.
@@ -65,7 +65,7 @@ impl AtomicFile {
         self.partial.persist(&self.path)?;
         match self.path.parent().map(File::open) {
             Some(Ok(directory)) => directory.sync_all(),
-            // A drop directory can be written but not opened.
+            // A write-only directory cannot be opened.
             _ => Ok(()),
         }
     }

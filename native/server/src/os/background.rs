@@ -24,7 +24,7 @@ pub(crate) async fn run<T: Send + 'static>(
     })
 }
 
-/// Like [`run`], for long work that lets the other threads go first.
+/// Like [`run`], for long work that runs at a lower priority.
 pub(crate) async fn run_at_low_priority<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,

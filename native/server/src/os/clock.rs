@@ -12,16 +12,16 @@ const PACE: u32 = 100;
 /// From this difference on, in microseconds, the operator is told that the date has changed.
 const FAR: i64 = 10_000_000;
 
-/// The system's date, carried on by a clock that neither jumps nor stops while the machine sleeps.
-/// If the date is set while the process runs, this clock follows slowly and never goes back, so
-/// that the change expires no session, starts no election, and removes no znode early.
+/// The system's date, advanced by a monotonic clock that neither jumps nor stops while the machine
+/// sleeps. If the date is set while the process runs, this clock follows slowly and never goes
+/// back, so that the change expires no session, starts no election, and removes no znode early.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
-    /// The steady clock when the date was read last.
+    /// The monotonic clock when the date was read last.
     steady: u64,
     /// This clock at that moment.
     time: u64,
-    /// What this clock gains until the next reading; negative if it is ahead of the date.
+    /// How much this clock gains until the next reading; negative if it is ahead of the date.
     gain: i64,
     pace: u32,
     /// Whether the date is far from this clock.
@@ -35,10 +35,10 @@ impl Clock {
         Self::starting(steady_time(), date())
     }
 
-    /// Lets the clock run only so much faster or slower that two members stay within
-    /// `drift_per_mille` of each other.
+    /// Limits the clock's adjustment rate, so that two members stay within `drift_per_mille` of
+    /// each other.
     pub(crate) fn keep_within(&mut self, drift_per_mille: u32) {
-        // Half of it is for the steady clocks themselves.
+        // Half of the allowed drift is left for the monotonic clocks themselves.
         self.pace = self.pace.min(drift_per_mille / 4);
     }
 
@@ -48,8 +48,8 @@ impl Clock {
         self.at(steady_time())
     }
 
-    /// Compares the clock with the system's date now and then. Returns by how many microseconds the
-    /// date is ahead when it has been set to a time that is far away.
+    /// Compares the clock with the system's date now and then. If the date has jumped far, returns
+    /// by how many microseconds it is ahead.
     pub(crate) fn follow(&mut self) -> Option<i64> {
         let steady = steady_time();
         if steady.saturating_sub(self.steady) < READ_EVERY {
@@ -109,7 +109,7 @@ mod tests {
 
     /// Lets `seconds` pass on a machine whose date is `ahead` of the true one. Checks that the
     /// clock never goes back and keeps its pace. Returns by how much it is ahead of the true date
-    /// at the end, and how often it told of a change.
+    /// at the end, and how often it reported a change.
     fn run(clock: &mut Clock, from: u64, seconds: u64, ahead: i64) -> (i64, usize) {
         let (mut last, mut warnings) = (clock.at(from * SECOND), 0);
         for second in from + 1..=from + seconds {

@@ -1,22 +1,23 @@
-//! The limit of open files, which every connection counts towards. Clients get the greater part of
-//! it. The rest is kept back, so that clients never take a file from the log, a connection from a
-//! member, or an answer from monitoring.
+//! The limit of open files, which every connection counts towards. Clients get most of it. The rest
+//! is reserved, so that clients never starve the log, the members or monitoring of file
+//! descriptors.
 //!
-//! The kernel gives a new file the lowest number that is free. A connection whose number is near
-//! the limit is therefore one too many, and connections that are only kept below a number cannot
-//! fill what is above it.
+//! The kernel gives a new file the lowest free descriptor. So a connection whose descriptor is near
+//! the limit is one too many, and connections that are kept below some descriptor cannot use up
+//! those above it.
 
 use std::fs;
 use std::os::fd::AsRawFd;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-/// Files that are kept back for each purpose, unless the limit is low.
+/// The file descriptors reserved for each purpose, unless the limit is low.
 const SHARE: u64 = 64;
-/// The part of a low limit that is kept back for each purpose.
+/// The fraction of a low limit that is reserved for each purpose.
 const LOW_SHARE: u64 = 16;
 
-/// What a connection is for. What matters more may take files that are kept back from the others.
+/// What a connection is for. More important purposes may use the descriptors that the others must
+/// leave free.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Purpose {
     /// HTTP, members included.
@@ -40,14 +41,14 @@ pub(crate) fn limit() -> u64 {
     getrlimit(Resource::RLIMIT_NOFILE).map_or(0, |(soft, _)| soft)
 }
 
-/// How many files this process has open; 0 if the system does not say.
+/// How many files this process has open; 0 if the system does not report it.
 pub(crate) fn count() -> u64 {
     let list = fs::read_dir("/proc/self/fd").or_else(|_| fs::read_dir("/dev/fd"));
     // The directory itself is open while it is read.
     list.map_or(0, |list| (list.count() as u64).saturating_sub(1))
 }
 
-/// How many files may be open before connections for this purpose are turned away.
+/// How many files may be open before connections for this purpose are refused.
 pub(crate) fn room_for(purpose: Purpose) -> u64 {
     room_within(limit(), purpose)
 }
@@ -56,7 +57,7 @@ fn room_within(limit: u64, purpose: Purpose) -> u64 {
     limit - SHARE.min(limit / LOW_SHARE) * purpose as u64
 }
 
-/// Whether this connection leaves enough files for what matters more.
+/// Whether this connection leaves enough files for more important purposes.
 pub(crate) fn has_room(connection: &impl AsRawFd, purpose: Purpose) -> bool {
     let number = u64::try_from(connection.as_raw_fd()).unwrap_or(0);
     number < room_for(purpose)

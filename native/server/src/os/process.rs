@@ -1,5 +1,5 @@
-//! The servers that run on this machine. Only Linux reveals them, and all but their arguments only
-//! to their own user or to root.
+//! The servers that run on this machine. Only Linux reveals them, and everything but their
+//! arguments is visible only to their own user or to root.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -25,12 +25,12 @@ pub(crate) struct ServerProcess {
     pub(crate) directory: PathBuf,
     pub(crate) sockets: Vec<SocketAddr>,
     pub(crate) open_files: Vec<PathBuf>,
-    /// The ports from which the system chooses for a socket that asks for any.
+    /// The range from which the system picks a port for a socket that binds to port 0.
     pub(crate) ephemeral_ports: RangeInclusive<u16>,
     started: SystemTime,
 }
 
-/// A process that shows nothing but its arguments.
+/// A process of which only the arguments are visible.
 #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
 pub(crate) struct Hidden {
     pub(crate) pid: i32,
@@ -55,7 +55,7 @@ impl ServerProcess {
         return (Vec::new(), Vec::new());
     }
 
-    /// The file that the process means by this path, even if it has other mounts.
+    /// The file that this path refers to for the process, even if that has different mounts.
     pub(crate) fn resolve(&self, path: &str) -> PathBuf {
         let link = if path.starts_with('/') { "root" } else { "cwd" };
         let base = PathBuf::from(format!("/proc/{}/{link}", self.pid));

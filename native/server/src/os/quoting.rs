@@ -1,5 +1,5 @@
-//! Other people's text in our output. It must neither control a terminal, nor begin a line of its
-//! own, nor run as a command.
+//! Escapes untrusted text in our output. It must not control a terminal, start a line of its own,
+//! or run as a command.
 
 use core::fmt::{Display, Write};
 
@@ -26,7 +26,7 @@ pub fn inline(text: &str) -> String {
     escape(text, |_, _| false)
 }
 
-/// Like [`inline`], but it escapes only what some reader takes for the end of a line.
+/// Like [`inline`], but it escapes only what some reader treats as the end of a line.
 #[must_use]
 pub fn without_line_ends(text: &str) -> String {
     escape(
@@ -35,7 +35,7 @@ pub fn without_line_ends(text: &str) -> String {
     )
 }
 
-/// A name as one word of a suggested command.
+/// Quotes a name as one word of a suggested shell command.
 pub fn shell_word(name: impl Display) -> String {
     // The only error is a NUL, which no argument can hold.
     let name = name.to_string().replace('\0', "");

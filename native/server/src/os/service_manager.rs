@@ -2,12 +2,12 @@
 
 use sd_notify::{NotifyState, notify};
 
-/// Says that the ports are open.
+/// Reports that the ports are open.
 pub(crate) fn ready() {
     tell(NotifyState::Ready);
 }
 
-/// Says in a sentence what the member does. `systemctl status` shows it.
+/// Reports the member's state in one sentence, which `systemctl status` shows.
 pub(crate) fn show(message: &str) {
     tell(NotifyState::Status(message));
 }

@@ -34,7 +34,7 @@ impl Dependent {
 
 /// Whether systemd manages the system whose files are below `root`.
 pub(crate) fn is_running(root: &Path) -> bool {
-    // `/var` has a link to `/run`, but is no root.
+    // `/var` has a link to `/run`, but is not a root.
     root.join("run/systemd/system").is_dir() && root.join("etc/systemd").is_dir()
 }
 
@@ -87,7 +87,7 @@ fn dependents_in(shown: &str, unit: &str) -> BTreeSet<Dependent> {
     found
 }
 
-/// Has systemd read the units' files again.
+/// Makes systemd read the units' files again.
 pub(crate) fn reload() -> anyhow::Result<()> {
     systemctl(&["daemon-reload"]).map(drop)
 }

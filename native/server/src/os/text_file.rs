@@ -1,4 +1,4 @@
-//! Text as people save it: with a byte-order mark, and with the line ends of Windows.
+//! Reads text files as editors save them: possibly with a byte-order mark and Windows line endings.
 
 use std::fs;
 use std::io;
@@ -7,7 +7,7 @@ use std::path::Path;
 /// Reads a whole file.
 ///
 /// # Errors
-/// Also if the file is no text in UTF-8.
+/// Also if the file is not UTF-8 text.
 pub fn read(file: &Path) -> io::Result<String> {
     decode(&fs::read(file)?)
 }
@@ -15,7 +15,7 @@ pub fn read(file: &Path) -> io::Result<String> {
 /// As `text_of`, with the error of a reader.
 ///
 /// # Errors
-/// If the bytes are no text in UTF-8.
+/// If the bytes are not UTF-8 text.
 pub fn decode(bytes: &[u8]) -> io::Result<String> {
     let invalid = |why| io::Error::new(io::ErrorKind::InvalidData, why);
     text_of(bytes).map(str::to_owned).map_err(invalid)

@@ -11,7 +11,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 const ALIGNMENT: usize = 4_096;
 
 /// A file that is evicted from the cache, and then read with `O_DIRECT` unless the file system
-/// refuses that. Other systems than Linux only read it as usual.
+/// refuses that. Systems other than Linux only read it as usual.
 pub(crate) struct UncachedFile {
     path: PathBuf,
     file: File,

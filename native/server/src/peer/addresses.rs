@@ -1,4 +1,4 @@
-//! Where a peer is dialled, and what members say of their own addresses.
+//! Where a peer is dialled, and which addresses members advertise.
 
 use core::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use super::wire::handshake::Hello;
 use super::{Peer, Peers};
 use crate::storage::identity::Identity;
 
-/// What a member says of its own addresses, by its settings.
+/// The addresses that a member advertises, according to its settings.
 #[derive(Clone, Default)]
 pub(crate) struct Advertised {
     /// HOST:PORT for the other members; empty if it is unknown.
@@ -19,9 +19,9 @@ pub(crate) struct Advertised {
     pub(crate) clients: String,
     /// HOST:PORT for administrators; empty if they have no port of their own.
     pub(crate) admin: String,
-    /// Whether `clients` has changed, and the configuration has yet to take it over.
+    /// Whether `clients` has changed, and the configuration has yet to adopt it.
     pub(crate) has_new_clients: bool,
-    /// The address in the configuration at which the member has answered since it said this.
+    /// The address in the configuration at which the member has answered since it advertised these.
     pub(crate) confirmed: String,
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn own_address(id: NodeId, listed: &Addresses) -> String {
 }
 
 impl Advertised {
-    /// What this member says.
+    /// The addresses that this member advertises.
     pub(super) fn new(settings: &Settings, identity: &Identity) -> Self {
         let clients = settings.clients.clone();
         let has_new_clients = match &identity.clients {
@@ -70,7 +70,8 @@ impl Advertised {
 }
 
 impl Peer {
-    /// The address for the next attempt, after this many failures: those that are known take turns.
+    /// The address for the next attempt, after this many failures: the known addresses are tried in
+    /// rotation.
     pub(super) fn address_to_dial(&self, failures: usize) -> String {
         let configured = self.address.borrow();
         if failures % 2 == 1 && !self.listed.is_empty() || configured.is_empty() {
@@ -128,7 +129,7 @@ impl Peers {
         }
     }
 
-    /// Remembers that the configuration has taken over this member's address for clients.
+    /// Remembers that the configuration has adopted this member's address for clients.
     fn settle_clients(&self, configured: &str) {
         let mut advertised = self.0.advertised.borrow_mut();
         // An operator may have configured another address before this member remembered its own.

@@ -1,4 +1,5 @@
-//! What a handshake has beside the lifecycle's greeting, and what the lifecycle needs to judge one.
+//! The parts of a handshake other than the lifecycle's greeting, and what the lifecycle needs to
+//! check one.
 
 use core::net::SocketAddr;
 
@@ -64,7 +65,7 @@ impl Peers {
             address.to_string()
         };
         let place = format!("{address} (process {})", std::process::id());
-        // Without random bytes, this process cannot be told from others.
+        // Without random bytes, this process cannot be distinguished from others.
         let process = RandomId::draw().ok().map(|id| Process {
             id: id.uid(),
             place,

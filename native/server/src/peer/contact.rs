@@ -1,4 +1,4 @@
-//! What the connections have shown of each server, for those who look after the membership.
+//! What the connections have revealed about each server, for the code that manages the membership.
 
 use core::time::Duration;
 

@@ -30,8 +30,8 @@ impl Peers {
         Ok(self.vet(id, address, reply)?.0)
     }
 
-    /// Like [`Self::meet`], for an operator, who should not have to ask twice. Also returns the
-    /// enforced share of the server's memory budget.
+    /// Like [`Self::meet`], but retries after a timeout, so that an operator need not ask twice.
+    /// Also returns the enforced share of the server's memory budget.
     pub(crate) async fn meet_with_share(
         &self,
         id: NodeId,

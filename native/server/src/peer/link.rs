@@ -1,4 +1,4 @@
-//! The life of a connection: dialling, accepting, and carrying messages until it breaks.
+//! The lifecycle of a connection: dialling, accepting, and carrying messages until it breaks.
 //! `admission` decides which peers are accepted.
 
 use core::cell::Cell;
@@ -31,7 +31,7 @@ use super::wire::pulse::Pulse;
 use super::{Peer, Peers};
 use crate::net::stream::Stream;
 
-/// Limit on the time for a TCP connection and its handshake.
+/// The timeout for a TCP connection and its handshake.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Time between two checks whether the node has been started.
@@ -40,7 +40,7 @@ const START_POLL: Duration = Duration::from_millis(5);
 /// First and longest pause before the next attempt to dial. The pause doubles after each failure.
 const BACK_OFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
 
-/// Silence of a peer that should dial, after which this member dials instead.
+/// How long a peer that should dial may be silent before this member dials instead.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 
 impl Peers {
@@ -110,7 +110,7 @@ impl Peers {
         };
         self.started().await;
         let (from, lane) = (hello.from, hello.lane);
-        // The peer waits no longer either.
+        // The peer has timed out too.
         let Ok(verdict) = timeout(HANDSHAKE_LIMIT, self.check(&hello)).await else {
             return;
         };
@@ -201,7 +201,7 @@ impl Peers {
     }
 
     /// Dials a peer that should dial this member but stays silent. The cluster may have removed
-    /// this member while it was away, and it learns of that only by dialling.
+    /// this member while it was down, and it learns of that only by dialling.
     async fn dial_if_forgotten(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
         let mut failures = 0;
         while !peer.gone.get() {
@@ -282,7 +282,7 @@ impl Peers {
                 }
                 Some((hello, socket))
             }
-            // A refusal proves nothing about its sender, so none stops this member.
+            // A refusal is not authenticated, so it never stops this member.
             Handshake::Refused { message, .. } => {
                 if self.lifecycle().is_joining() {
                     tracing::debug!(peer = %to, "refused by the peer: {message}");
@@ -341,7 +341,7 @@ impl Peers {
         }
     }
 
-    /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after
+    /// Waits briefly for the node of a member that belongs to a cluster. The node starts soon after
     /// the process, and its log decides which peers are accepted.
     async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;

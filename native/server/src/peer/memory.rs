@@ -11,7 +11,7 @@ impl Peers {
         self.0.held.get()
     }
 
-    /// The bytes that may wait for one peer on a connection, beside the longest message.
+    /// The bytes that may wait for one peer on a connection, in addition to the longest message.
     pub(super) fn queue_share(&self) -> usize {
         let limits = self.0.limits.within(self.budget().enforced_share());
         limits.queue_share(self.0.peers.borrow().len())

@@ -1,6 +1,6 @@
-//! Questions that members ask each other for people, beside the messages of their nodes: what a
-//! member does, and which clients it has. They are texts on the connections that members have
-//! anyway, so only members ask. `cluster_report` knows what they mean.
+//! Requests that members send each other on behalf of operators, outside their nodes' messages:
+//! what a member is doing, and which clients it has. They are text frames on the existing
+//! connections, so only members can send them. `cluster_report` defines their meaning.
 
 use core::cell::{Cell, RefCell};
 use core::pin::Pin;
@@ -19,14 +19,14 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::Data;
 use super::wire::lane::LaneKind;
 use super::{Peer, Peers};
 
-/// Limit on the questions to one peer that wait for their answers, and on those from it.
+/// The maximum number of unanswered questions to one peer, and from it.
 const OPEN_QUESTIONS: usize = 64;
-/// Longer texts go beside the entries of the log, so that heartbeats do not wait for them.
+/// Longer messages use the bulk connection, so that they do not delay heartbeats.
 const SHORT: usize = 64 << 10;
-/// Limit on a question. Its filters come from a URL, which has at most 64 KiB.
+/// The maximum size of a question. Its filters come from a URL, which has at most 64 KiB.
 const QUESTION_BYTES: usize = 128 << 10;
 
-/// A text between two members.
+/// A text message between two members.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum TextMessage<V = Value> {
@@ -37,8 +37,8 @@ pub(super) enum TextMessage<V = Value> {
 }
 
 impl TextMessage {
-    /// Parses a text. A `Value` is many times larger, so it is null in a question that is too long,
-    /// and in an answer that is not awaited.
+    /// Parses a text message. A `Value` is many times larger, so it is null in a question that is
+    /// too long, and in an answer that is not awaited.
     pub(super) fn parse(text: &str, is_awaited: impl Fn(u64) -> bool) -> serde_json::Result<Self> {
         match serde_json::from_str::<TextMessage<IgnoredAny>>(text)? {
             TextMessage::Question { number, .. } if text.len() > QUESTION_BYTES => {
@@ -56,7 +56,8 @@ impl TextMessage {
     }
 }
 
-/// A member repeats this every second while it has anything to report. It expects no answer.
+/// A report of bad data. A member repeats it every second while it has anything to report, and
+/// expects no answer.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Suspicion {
     /// Whether the sender's own state does not match its digest.
@@ -73,7 +74,7 @@ impl Suspicion {
     }
 }
 
-/// What a member answers to a question.
+/// The handler that answers a question.
 pub(crate) type Answerer = Box<dyn Fn(Peers, Value) -> Pin<Box<dyn Future<Output = Value>>>>;
 
 /// The questions to one peer.
@@ -86,7 +87,7 @@ pub(super) struct Questions {
 }
 
 impl Questions {
-    /// Gives up all questions, because their answers may be lost with a connection.
+    /// Abandons all questions, because their answers may be lost with a connection.
     pub(super) fn drop_all(&self) {
         self.open.borrow_mut().clear();
     }
@@ -102,7 +103,7 @@ pub(crate) enum NotAsked {
 }
 
 impl Peers {
-    /// Sets what this member answers. Later calls have no effect.
+    /// Sets the handler that answers questions. Later calls have no effect.
     pub(crate) fn answer_with(&self, answerer: Answerer) {
         // The HTTP port of the process calls this once.
         let _ = self.0.answerer.set(answerer);
@@ -135,7 +136,7 @@ impl Peers {
         is_sent.then_some(answer).ok_or(NotAsked::Busy)
     }
 
-    /// Finds what this member answers, and passes it on.
+    /// Computes this member's answer, and passes it on.
     fn answer(&self, asks: Value, pass_on: impl FnOnce(Value) + 'static) {
         let answer = self.0.answerer.get();
         let answer = answer.map(|answer| answer(self.clone(), asks));
@@ -147,12 +148,13 @@ impl Peers {
         });
     }
 
-    /// Takes a text of a peer. What this version does not know is left alone.
+    /// Handles a text message from a peer. Messages that this version does not know are ignored.
     pub(super) fn hear(&self, from: NodeId, text: &str) {
         let Some(peer) = self.peer(from) else { return };
         let is_awaited = |number| peer.questions.open.borrow().contains_key(&number);
         match TextMessage::parse(text, is_awaited) {
-            // If a question or its answer finds no room, the peer reports the missing answer.
+            // If a question or its answer is dropped because of a limit, the peer reports the
+            // missing answer.
             Ok(TextMessage::Question { .. })
                 if peer.questions.answering.get() >= OPEN_QUESTIONS => {}
             Ok(TextMessage::Question { number, asks }) => {
@@ -167,7 +169,7 @@ impl Peers {
                 peer.traffic.hear();
                 let asked = peer.questions.open.borrow_mut().remove(&number);
                 if let Some(asked) = asked {
-                    // The question may have been given up.
+                    // The question may have been abandoned.
                     let _ = asked.send(says);
                 }
             }
@@ -181,7 +183,7 @@ impl Peers {
         }
     }
 
-    /// Sends a text. Returns false if there is no room for it.
+    /// Sends a text message. Returns false if the queue is full.
     pub(super) fn say(&self, peer: &Peer, words: &TextMessage) -> bool {
         let Ok(text) = serde_json::to_vec(words) else {
             return false;

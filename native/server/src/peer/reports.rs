@@ -11,7 +11,7 @@ use super::wire::pulse::Pulse;
 use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
 
-/// A suspicion is over if its sender has not repeated it for this long.
+/// A suspicion expires if its sender has not repeated it for this long.
 const FORGET_AFTER: Duration = Duration::from_secs(5);
 
 impl Peers {
@@ -31,7 +31,7 @@ impl Peers {
         }
     }
 
-    /// What each peer has last said about itself.
+    /// The latest report of each peer about itself.
     pub(crate) fn reports(&self) -> Vec<PeerReport> {
         let peers = self.0.peers.borrow();
         let reports = peers.iter().map(|(id, peer)| {
@@ -65,7 +65,7 @@ impl Peers {
             .enforced_share()
     }
 
-    /// What this member tells its peers.
+    /// The data that this member sends with each ping.
     pub(super) fn pulse(&self) -> Option<Pulse> {
         let handle = self.lifecycle().node()?;
         Some(Pulse {
@@ -77,7 +77,7 @@ impl Peers {
         })
     }
 
-    /// Takes what peer `from` tells.
+    /// Handles the data in a ping from peer `from`.
     pub(super) fn felt(&self, from: NodeId, pulse: &Pulse) {
         let Some(peer) = self.peer(from) else { return };
         peer.is_disk_nearly_full.set(pulse.is_disk_nearly_full);

@@ -56,7 +56,7 @@ impl Peers {
             if member.id != own && !member.address.is_empty() {
                 self.reach(member.id, &member.address);
             }
-            // The number may belong to another replica than before.
+            // The ID may belong to a different replica than before.
             let is_other = |replica: &Uid| {
                 member.replica != ReplicaId(0) && replica.number() != member.replica
             };

@@ -128,7 +128,7 @@ fn a_default_budget_counts_although_its_member_was_empty_at_the_handshake() {
     });
 }
 
-/// Two servers were started with one number, and another one is missing.
+/// Two servers were started with one ID, and another one is missing.
 #[test]
 fn the_first_start_says_what_is_wrong() {
     let scratch = tempfile::tempdir().unwrap();
@@ -267,7 +267,7 @@ async fn next(socket: &mut Socket<Stream>) -> PeerMessage {
 }
 
 /// A peer reads nothing from the bulk connection until sockets and queue are full. Every heartbeat
-/// arrives all the same.
+/// arrives anyway.
 #[test]
 fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
     let scratch = tempfile::tempdir().unwrap();

@@ -55,8 +55,8 @@ pub(crate) enum Access {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reach {
     Anywhere,
-    /// Its own and those of the other members, so that the command line there can ask all members
-    /// and follow the leader.
+    /// This machine and those of the other members, so that the command line there can ask all
+    /// members and follow the leader.
     Members,
     Local,
 }
@@ -126,9 +126,9 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("GET",    "/peer",                        Peer),
 ];
 
-/// Four-letter words: the word, the names of the AdminServer command that says the same (ZooKeeper
-/// lists the first), and the access. Except for administrators' commands, `four-letter-words` must
-/// allow the word too.
+/// Four-letter words: the word, the names of the AdminServer command that returns the same
+/// (ZooKeeper lists the first), and the access. Except for administrators' commands,
+/// `four-letter-words` must allow the word too.
 #[rustfmt::skip]
 pub(crate) const WORDS: &[(&str, &[&str], Access)] = &[
     ("conf", &["configuration", "conf", "config"], Status),
@@ -199,7 +199,7 @@ impl Access {
         row.map(|row| row.2)
     }
 
-    /// How far `local-clients-only` lets a request with this access reach.
+    /// From which machines `local-clients-only` accepts a request with this access.
     pub(crate) fn reach(self, method: &str) -> Reach {
         match self {
             Health | Description | Peer => Reach::Anywhere,
@@ -237,7 +237,7 @@ mod tests {
         name.split('(').next().unwrap().to_owned()
     }
 
-    /// The pairs of access and door in one column of the manual's table.
+    /// The pairs of access and entry point in one column of the manual's table.
     fn documented(column: usize) -> BTreeSet<(String, String)> {
         let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/access.md");
         let page = std::fs::read_to_string(page).unwrap();

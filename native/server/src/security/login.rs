@@ -34,7 +34,7 @@ pub(crate) struct Logins {
 }
 
 impl Logins {
-    /// Adds to `wrong` what does not fit together.
+    /// Adds an error to `wrong` for each conflict between the settings.
     pub(crate) fn check(&self, wrong: &mut Vec<String>) {
         if self.keytab.is_some() != self.principal.is_some() {
             let why = "--kerberos-keytab and --kerberos-principal must be set together";

@@ -24,7 +24,7 @@ pub struct Setting {
     pub(super) value: Value,
 }
 
-/// What applies if a setting is given nowhere.
+/// The default of a setting that is not given anywhere.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preset {
     /// The server does not start without the setting.

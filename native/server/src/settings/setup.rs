@@ -44,11 +44,11 @@ pub struct Setup {
     pub users: Users,
     /// What protects the server.
     pub security: Security,
-    /// The least serious level that the log has.
+    /// The minimum level that is logged.
     pub log_level: Level,
     /// Whether each line of the log is JSON.
     pub log_json: bool,
-    /// What one client may take.
+    /// The limits for one client.
     pub limits: ClientLimits,
     /// The file of the audit log, if there is one.
     pub audit_log: Option<PathBuf>,
@@ -63,7 +63,7 @@ pub struct Setup {
     pub(crate) zk_config_entry: Option<String>,
     /// Whether this server asks to be added as a learner.
     pub(crate) is_learner: bool,
-    /// HOST:PORT of a second port for ZooKeeper's clients, which takes only TLS.
+    /// HOST:PORT of a second port for ZooKeeper's clients, which accepts only TLS.
     pub(crate) zk_tls_listen: Option<String>,
     /// The listen backlog of the ports for ZooKeeper's clients, if it is not the largest possible.
     pub(crate) zk_listen_backlog: Option<i32>,

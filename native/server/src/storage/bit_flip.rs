@@ -1,7 +1,8 @@
 //! Locates a single flipped bit by the CRC-32C that it has broken.
 
 const POLYNOMIAL: u32 = 0x82F6_3B78;
-/// Other damage passes for one bit with a probability of bits / 2^32, which is 0.4 % at this size.
+/// Other damage looks like a single flipped bit with a probability of bits / 2^32, which is 0.4 %
+/// at this size.
 const MOST_BYTES: usize = 2 << 20;
 
 /// Corrects `bytes`, which end the checksummed data, if one bit explains the `difference` (XOR)

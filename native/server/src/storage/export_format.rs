@@ -1,6 +1,6 @@
 //! The file of `export`: lines of JSON. The first line describes the file. Each further one has a
 //! znode, parents before their children, or the quota of a subtree. The last line has the counts
-//! and a checksum, so that a file that was cut off is not taken for a whole one.
+//! and a checksum, so that a file that was truncated is not mistaken for a complete one.
 //!
 //! Format 1 has neither quotas nor a last line, and shows no single moment. `import` reads both.
 

@@ -16,11 +16,11 @@ use std::thread;
 use crate::os::uncached;
 use crate::telemetry::incidents::{Incident, note};
 
-/// How often an operation is tried again that lacked room or a descriptor, with a pause before each
-/// attempt.
+/// How often to retry an operation that lacked disk space or a file descriptor, with a pause before
+/// each attempt.
 const ATTEMPTS: u32 = 50;
 
-/// A directory. Clones stand for the same directory.
+/// A directory. Clones refer to the same directory.
 pub trait Files: Clone + Send + 'static {
     /// An open file of the directory.
     type File: File;
@@ -41,11 +41,12 @@ pub trait Files: Clone + Send + 'static {
     fn read_uncached(&self, name: &str) -> io::Result<Vec<u8>> {
         self.open(name)?.read_all()
     }
-    /// Whether what lacks room is tried again until there is some, and not just for some seconds.
+    /// Whether an operation that lacks disk space is retried until it succeeds, instead of for a
+    /// few seconds.
     fn waits_for_room(&self) -> bool {
         false
     }
-    /// Waits before something is tried again that lacked room or a descriptor.
+    /// Waits before retrying an operation that lacked disk space or a file descriptor.
     fn pause(&self) {
         thread::sleep(Duration::from_millis(100));
     }
@@ -69,8 +70,8 @@ pub trait File: Send + 'static {
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// Tries `work` again while the system lacks room or descriptors. `work` must be able to begin
-/// anew.
+/// Retries `work` while the system lacks disk space or file descriptors. `work` must be safe to
+/// restart.
 pub(crate) fn patiently<F: Files, T>(
     files: &F,
     mut work: impl FnMut() -> io::Result<T>,
@@ -92,8 +93,8 @@ pub(crate) fn patiently<F: Files, T>(
     }
 }
 
-/// Whether the files of a running server wait for room as long as it takes. Clones share the
-/// answer.
+/// Whether a running server's file operations wait indefinitely for disk space. Clones share the
+/// flag.
 #[derive(Clone, Default)]
 pub struct WaitForSpace(Arc<AtomicBool>);
 
@@ -193,7 +194,7 @@ impl Dir {
         })
     }
 
-    /// The same directory for a server that waits for room as this value says.
+    /// The same directory, waiting for disk space according to this flag.
     pub(crate) fn waiting_for_space(mut self, wait_for_space: &WaitForSpace) -> Self {
         self.wait_for_space = wait_for_space.clone();
         self

@@ -26,7 +26,7 @@ pub(super) const OLD_VERSION: u32 = 1;
 
 const NOT_A_DIRECTORY: &str = "it is a file, not a directory";
 
-/// What to do about a data directory that has lost something.
+/// Advice for a data directory that has lost data.
 pub(crate) fn start_anew() -> String {
     format!(
         "{REPLACE_MEMBER}. If there is no other member, restore a backup, or save what is readable \
@@ -94,7 +94,7 @@ pub fn random<const N: usize>() -> io::Result<[u8; N]> {
 /// A member at the time when the cluster was formed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Member {
-    /// Number of the member.
+    /// ID of the member.
     pub node: NodeId,
     /// Replica id of the member's data directory.
     pub replica: RandomId,
@@ -170,7 +170,7 @@ pub(super) fn check_stopped(path: &Path) -> io::Result<()> {
 pub struct Identity {
     /// Version of the file's format.
     pub(super) format: u32,
-    /// Number of the member.
+    /// ID of the member.
     pub node: NodeId,
     /// Replica id, drawn when the data directory was created.
     pub replica: RandomId,
@@ -179,8 +179,8 @@ pub struct Identity {
     /// Addresses of the members when this replica joined them. Its log may not contain them yet.
     #[serde(default)]
     pub contacts: BTreeMap<NodeId, String>,
-    /// The member's address for clients that the configuration has taken over. Another one has yet
-    /// to be.
+    /// The member's client address that the configuration has adopted. A different current address
+    /// is still to be adopted.
     #[serde(default)]
     pub clients: Option<String>,
     /// Present if the cluster began by swapping ZooKeeper's servers for these.
@@ -247,7 +247,7 @@ impl Identity {
                 start_anew()
             ))
         };
-        // The checksum comes first, so that a damaged version does not pass for a later one.
+        // The checksum comes first, so that a damaged version is not mistaken for a later one.
         let is_intact = checksum::matches(bytes);
         if is_intact == Some(false) {
             return Err(damaged(&"it does not match its checksum"));

@@ -55,7 +55,7 @@ pub(super) fn read_into(path: &Path, history: &mut History) -> io::Result<()> {
     Ok(())
 }
 
-/// Makes the markers say this, or removes them.
+/// Writes the markers for this history, or removes them.
 pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
     set_awaited(path, history.and_then(|history| history.awaited.as_deref()))?;
     let unswapped = history.filter(|history| history.import.is_none());

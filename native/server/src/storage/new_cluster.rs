@@ -20,8 +20,8 @@ use super::store::{self, Store};
 use super::wal::{SEGMENT_BYTES, Wal};
 use crate::os::clock::Clock;
 
-/// How far the zxids of a new cluster are at least above those of the ZooKeeper that it replaces,
-/// which may go on through many epochs after its data was copied.
+/// The minimum distance between a new cluster's zxids and those of the ZooKeeper that it replaces,
+/// which may pass through many more epochs after its data was copied.
 const ABOVE_ZOOKEEPER: u64 = 1 << 40;
 /// Bytes of one part of the snapshot.
 const PART_BYTES: u64 = 256 << 10;

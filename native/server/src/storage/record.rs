@@ -230,7 +230,8 @@ impl DataDir {
         Ok(())
     }
 
-    /// Stores a record. Markers are right before the file relies on them, and go only afterwards.
+    /// Stores a record. Markers are written before the file relies on them, and removed only
+    /// afterwards.
     pub(crate) fn save(&self, identity: &mut Identity, record: &Record) -> io::Result<()> {
         let new = Identity::of(identity.node, record, identity.clients.clone());
         if new.format == OLD_VERSION {
@@ -253,8 +254,8 @@ impl DataDir {
             .try_for_each(fs::remove_dir_all)
     }
 
-    /// Sets the servers that a provisional cluster waits for: an empty list stands for the peer
-    /// list, and `None` establishes the cluster.
+    /// Sets the servers that a provisional cluster waits for: an empty list means the peer list,
+    /// and `None` establishes the cluster.
     #[doc(hidden)]
     pub fn set_awaited(&self, awaited: Option<&[NodeId]>) -> io::Result<()> {
         if let Ok(mut identity) = Identity::read(self.path()) {

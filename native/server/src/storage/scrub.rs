@@ -16,7 +16,7 @@ use crate::os::uncached::UncachedFile;
 /// A pause after each chunk keeps the rate below 4 MiB/s.
 const CHUNK_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_micros(62_500);
-/// The most unused space of a log: the rest of the current segment, and the spare one.
+/// The maximum unused space of a log: the rest of the current segment, and the spare one.
 const UNUSED_CHUNKS: u32 = (2 * SEGMENT_BYTES / CHUNK_BYTES as u64) as u32;
 
 struct SlowFile {

@@ -56,7 +56,7 @@ impl<F: Files> Snapshots<F> {
     /// Reads the snapshot that the log names.
     ///
     /// # Errors
-    /// If the file is missing or damaged. The text says what to do.
+    /// If the file is missing or damaged. The message says what to do.
     pub fn load(&self, meta: &SnapshotMeta) -> Result<SnapshotImage, String> {
         let read = || {
             let bytes = self.files.open(&name_of(meta.last))?.read_all()?;
@@ -109,7 +109,7 @@ impl<F: Files> Snapshots<F> {
         }
     }
 
-    /// Gives up the snapshot that is being written, and frees its space if the disk allows that.
+    /// Abandons the snapshot that is being written, and frees its space if the disk allows that.
     pub(crate) fn discard(&mut self) {
         self.open = None;
         let _ = self.files.remove(RECEIVING);

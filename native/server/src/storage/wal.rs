@@ -35,9 +35,9 @@
 //! refused too.
 //!
 //! After a failed sync Linux keeps the data in memory and never writes it. A server that starts
-//! again reads it all the same. So recovery writes everything again that no group names as synced,
-//! zeroes included, unless the last server has closed the log. An entry at index i replaces all
-//! entries from i on that were written before it.
+//! again still reads it. So recovery writes everything again that no group names as synced, zeroes
+//! included, unless the last server has closed the log. An entry at index i replaces all entries
+//! from i on that were written before it.
 
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::collections::VecDeque;
@@ -79,7 +79,7 @@ pub(crate) fn waits_for_room() -> bool {
     WAITS_FOR_ROOM.load(Ordering::Relaxed)
 }
 
-/// Does `work` patiently, and records meanwhile whether it waits for room.
+/// Runs `work` with retries, and records meanwhile whether it waits for disk space.
 fn with_room<F: Files, T>(files: &F, mut work: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     patiently(files, || {
         let outcome = work();
@@ -152,7 +152,7 @@ pub struct Recovered {
     pub snapshot: Option<SnapshotMeta>,
     /// The entries after the snapshot, without gaps, and those kept before it for slow followers.
     pub log: Vec<Entry>,
-    /// Whether a torn tail was cut off.
+    /// Whether a torn tail was truncated.
     pub torn: bool,
 }
 
@@ -371,7 +371,7 @@ impl<F: Files> Wal<F> {
         };
         let next = self.adopt(match attempt {
             Ok(prepared) => prepared,
-            // Nothing is lost yet, and what was lacking then may be there by now.
+            // Nothing is lost yet, and the missing resource may be available by now.
             Err((rest, error)) if may_pass(&error) => rest.finish()?,
             Err((_, error)) => return Err(error),
         });

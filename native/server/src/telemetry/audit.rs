@@ -1,5 +1,5 @@
 //! The audit log: which client changed what, and what administrators did. Its lines are those of
-//! ZooKeeper's, so that programs which read them go on working.
+//! ZooKeeper's, so that programs which read them keep working.
 
 use core::fmt::Write as _;
 use core::sync::atomic::{AtomicU64, Ordering};
@@ -17,7 +17,7 @@ use otterkeeper_node::service::acl;
 use super::logging::LineWriter;
 
 static LOG: OnceLock<LineWriter> = OnceLock::new();
-/// How often the file was to be opened again.
+/// How often reopening the file has been requested.
 static REOPENED: AtomicU64 = AtomicU64::new(0);
 
 /// Starts the audit log in this file.
@@ -45,7 +45,7 @@ pub(crate) fn lost_lines() -> u64 {
     LOG.get().map_or(0, LineWriter::lost)
 }
 
-/// The changes that a client has asked for, by their place in the request. A check in a multi is
+/// The changes that a client has asked for, by their index in the request. A check in a multi is
 /// `None`.
 pub(crate) struct Audited(Vec<Option<Changed>>);
 
@@ -162,7 +162,7 @@ fn write_line(fields: &[(&str, &str)]) {
     for (place, (key, value)) in fields.iter().enumerate() {
         let separator = if place == 0 { ' ' } else { '\t' };
         let _ = write!(line, "{separator}{key}=");
-        // A client's text must not begin another field or line. Some readers end lines at Unicode's
+        // A client's text must not start another field or line. Some readers end lines at Unicode's
         // separators too.
         for letter in value.chars() {
             if letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {

@@ -25,7 +25,7 @@ static IN_USE: Mutex<InUse> = Mutex::new(InUse {
 
 struct InUse {
     certificates: Vec<Validity>,
-    /// When the log was last told, and what.
+    /// When the warnings were last logged, and what they were.
     logged: Option<(Instant, Vec<String>)>,
 }
 
@@ -121,7 +121,7 @@ fn is_due(logged: Option<&(Instant, Vec<String>)>, warnings: &[String], now: Ins
     logged.is_none_or(|(at, previous)| previous != warnings || *at + DAY <= now)
 }
 
-/// A sentence for each certificate in use that is not valid, or expires soon.
+/// A warning for each certificate in use that is not valid, or expires soon.
 pub(crate) fn warnings() -> Vec<String> {
     let now = SystemTime::now();
     let warning = |certificate: &Validity| certificate.warning(now);

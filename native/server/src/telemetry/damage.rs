@@ -118,7 +118,7 @@ impl Damage {
         finding.is_open().then(|| finding.message.clone())
     }
 
-    /// Follows a condition that is checked again and again.
+    /// Updates the alarm for a condition that is checked periodically.
     pub(crate) fn set(self, message: Option<String>) {
         match message {
             Some(message) => self.found(&message),

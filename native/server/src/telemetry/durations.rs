@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use otterkeeper_node::request::{Change, NodeRequest, Op, Request};
 
-/// Upper bounds of the buckets in microseconds, with the texts that `/metrics` has for them.
+/// Upper bounds of the buckets in microseconds, with the labels that `/metrics` uses for them.
 pub(crate) const BOUNDS: [(u64, &str); 13] = [
     (250, "0.00025"),
     (500, "0.0005"),
@@ -44,7 +44,7 @@ pub(crate) enum Operation {
     Set,
     Delete,
     Multi,
-    /// The beginning and the end of a session.
+    /// Opening or closing a session.
     Session,
     Other,
 }
@@ -131,7 +131,7 @@ impl Durations {
         self.add_many(duration, 1);
     }
 
-    /// Counts a duration that stands for so many.
+    /// Counts a duration `count` times.
     pub(crate) fn add_many(&self, duration: Duration, count: u64) {
         let us = u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         let bucket = BOUNDS.partition_point(|(bound, _)| *bound < us);
@@ -156,8 +156,8 @@ impl Durations {
         self.totals().1
     }
 
-    /// The time in milliseconds that this part of all durations does not exceed, as exactly as the
-    /// buckets tell.
+    /// The quantile `part` of all these durations in milliseconds, as precisely as the buckets
+    /// allow.
     pub(crate) fn quantile_ms(each: &[&Self], part: f64) -> f64 {
         let tally = Tally::of(each);
         tally.quantile_ms(part).unwrap_or(0.0)
@@ -193,8 +193,8 @@ impl Tally {
         }
     }
 
-    /// The time in milliseconds that this part of the durations does not exceed, as exactly as the
-    /// buckets tell; `None` without durations.
+    /// The quantile `part` in milliseconds, as precisely as the buckets allow; `None` without
+    /// durations.
     pub(crate) fn quantile_ms(&self, part: f64) -> Option<f64> {
         let wanted = self.all as f64 * part;
         let (mut from_us, mut before) = (0, 0);

@@ -1,9 +1,10 @@
-//! The flight recorder: the last minutes of a server in memory, for a look back at an incident. It
-//! keeps headers of messages, roles, terms, indexes and the node's notes, and no payload.
+//! The flight recorder: the last minutes of a server in memory, for analysing an incident
+//! afterwards. It keeps headers of messages, roles, terms, indexes and the node's notes, and no
+//! payload.
 //!
 //! Records go into blocks, the oldest of which is dropped when there is no room. Those of elections
 //! and faults have blocks of their own: a server under load fills its blocks with appends within
-//! minutes, and the last election shall still be there.
+//! minutes, and the last election must still be there.
 
 use core::cell::RefCell;
 use std::collections::VecDeque;
@@ -20,7 +21,7 @@ use otterkeeper_node::wire::message::PeerMessage;
 /// Bytes of a block. Each can be read alone.
 const BLOCK: usize = 64 << 10;
 
-/// The part of all blocks that elections and faults have.
+/// The fraction of all blocks that is reserved for elections and faults, as a divisor.
 const RARE: usize = 4;
 
 /// The recorder of a server, which its driver feeds. Without a [`FlightRecorder::begin`] it records
@@ -31,7 +32,7 @@ pub(crate) struct FlightRecorder(RefCell<Option<Recording>>);
 struct Recording {
     /// When the recording began.
     started: Time,
-    /// The time of the step under way.
+    /// The time of the step in progress.
     now: Time,
     rare: Blocks,
     common: Blocks,
@@ -54,7 +55,7 @@ struct Blocks {
 }
 
 impl FlightRecorder {
-    /// Begins to record in so many bytes; 0 records nothing.
+    /// Starts recording into a buffer of this size; 0 records nothing.
     pub(crate) fn begin(&self, bytes: u64, snapshots: PathBuf) {
         let blocks = usize::try_from(bytes).unwrap_or(usize::MAX) / BLOCK;
         let recording = Recording {
@@ -69,7 +70,7 @@ impl FlightRecorder {
         self.0.replace((bytes != 0).then_some(recording));
     }
 
-    /// Records the messages that a step gets. They stand before the inputs of clients.
+    /// Records the messages that a step gets. They precede the clients' inputs.
     pub(crate) fn receive(&self, now: Time, inputs: &[NodeInput]) {
         let Some(recording) = &mut *self.0.borrow_mut() else {
             return;
@@ -91,7 +92,7 @@ impl FlightRecorder {
         }
     }
 
-    /// Records a message to another member, and whether it has found room on its way.
+    /// Records a message to another member, and whether it was queued or dropped.
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage, is_queued: bool) {
         if let Some(recording) = &mut *self.0.borrow_mut() {
             let header = Header::of_message(message);
@@ -125,7 +126,7 @@ impl FlightRecorder {
         if recording.status != Some(status) {
             recording.status = Some(status);
             recording.put(&What::Status(status));
-            // The indexes of that moment are kept as long as the standing.
+            // The indexes of that moment are kept for as long as the status record.
             let now = recording.now;
             recording.rare.put(now, &What::Progress(progress));
         }
@@ -160,7 +161,7 @@ impl Recording {
         if !what.is_rare() {
             self.common.put(now, what);
         } else if self.rare.put(now, what) {
-            // The first records of a block say in which standing it begins.
+            // The first records of a block repeat the member's status at its start.
             if let Some(status) = self.status {
                 self.rare.put(now, &What::Status(status));
                 self.rare.put(now, &What::Progress(self.progress));
@@ -173,7 +174,7 @@ impl Blocks {
     fn new(most: usize) -> Self {
         Self {
             full: VecDeque::new(),
-            // One more is open.
+            // One block is always open, in addition to the full ones.
             most: most.saturating_sub(1).max(1),
             open: Vec::new(),
             last: Time(0),

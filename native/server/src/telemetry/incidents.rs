@@ -20,11 +20,11 @@ pub(crate) enum Incident {
     TooManyFiles,
     /// A connection was closed: no session was opened on it in time.
     NoSession,
-    /// A connection was closed: its client does not take its replies.
+    /// A connection was closed: its client does not read its replies.
     SlowReader,
     /// A connection was closed: the client announced a request that is too long.
     LongRequest,
-    /// A connection was closed: what came is no request.
+    /// A connection was closed: the input was not a valid request.
     Malformed,
     /// A connection was closed: it connected without TLS or the certificate that it needs, or TLS
     /// failed.
@@ -111,7 +111,7 @@ impl Incident {
     }
 }
 
-/// What is known of one kind.
+/// The counters of one kind of incident.
 #[derive(Clone, Copy)]
 struct Tally {
     count: u64,
@@ -131,8 +131,7 @@ static TALLIES: Mutex<[Tally; Incident::ALL.len()]> = Mutex::new(
     }; Incident::ALL.len()],
 );
 
-/// Counts an incident, and logs what `message` says unless there was a line about its kind a moment
-/// ago.
+/// Counts an incident, and logs `message` unless there was a line about its kind a moment ago.
 pub(crate) fn note(incident: Incident, message: impl FnOnce() -> String) {
     let Some(unlogged) = count_one(incident, Instant::now()) else {
         return;
@@ -147,7 +146,7 @@ pub(crate) fn note(incident: Incident, message: impl FnOnce() -> String) {
     }
 }
 
-/// Notes that a client was turned away because it has seen more than this server has applied.
+/// Notes that a client was refused because it has seen more than this server has applied.
 pub(crate) fn client_is_ahead(address: &str, seen: Index, applied: Index) {
     // A stalled server closes its connections for the same reason.
     if seen <= applied {

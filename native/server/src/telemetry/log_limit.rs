@@ -9,7 +9,7 @@ use std::time::Instant;
 /// Time for which a warning is not repeated.
 const PAUSE: Duration = Duration::from_secs(60);
 
-/// Limit on the different warnings in that time. Further ones are dropped.
+/// The maximum number of distinct warnings in that time. Further ones are dropped.
 const LIMIT: usize = 100;
 
 /// When each warning was given last.
@@ -17,13 +17,13 @@ const LIMIT: usize = 100;
 pub(crate) struct Warnings(RefCell<BTreeMap<String, Instant>>);
 
 impl Warnings {
-    /// Logs a sentence, unless it was logged lately.
+    /// Logs a warning, unless it was logged recently.
     pub(crate) fn warn(&self, message: &str) {
         self.warn_of(message, message);
     }
 
-    /// Logs a sentence, unless there was another one on the same subject lately. Returns whether it
-    /// did.
+    /// Logs a warning, unless there was another one on the same subject recently. Returns whether
+    /// it did.
     pub(crate) fn warn_of(&self, subject: &str, message: &str) -> bool {
         let is_due = self.is_due(subject, Instant::now());
         if is_due {

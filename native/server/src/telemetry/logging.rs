@@ -1,6 +1,6 @@
 //! The log of a server, on standard error. A thread of its own writes the lines, so that a full
-//! disk, a closed pipe or a reader that hangs costs lines, which are counted, and neither ends nor
-//! stops the server.
+//! disk, a closed pipe or a reader that hangs only loses lines, which are counted, and neither
+//! terminates nor blocks the server.
 //!
 //! `tracing-appender` does the same, but prints to standard output when its thread hangs at the end
 //! of the process. That output usually leads to the same reader.
@@ -21,9 +21,9 @@ use tracing_subscriber::{Registry, fmt, reload};
 
 /// The prefix of the names of all of Otterkeeper's crates, and so of their log targets.
 const OWN_TARGETS: &str = "otterkeeper";
-/// Limit on the lines that wait to be written. Further ones are lost.
+/// The maximum number of lines that wait to be written. Further ones are lost.
 const WAITING_LINES: usize = 10_000;
-/// Limit on the time that the end of the process waits for the last lines.
+/// How long the exiting process waits for the last lines to be written.
 const LAST_LINES_LIMIT: Duration = Duration::from_secs(1);
 
 /// The writer of this process.
@@ -58,7 +58,7 @@ pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastL
     Ok(LastLines(writer.clone()))
 }
 
-/// Changes the least serious level that is logged.
+/// Changes the minimum level that is logged.
 pub(crate) fn set_level(level: Level) {
     if let Some(filter) = FILTER.get() {
         // This fails only if the log has ended.
@@ -66,7 +66,8 @@ pub(crate) fn set_level(level: Level) {
     }
 }
 
-/// Libraries log what passes through them, such as whole WebSocket frames with passwords and data.
+/// Restricts the log to our own crates. Libraries log what passes through them, such as whole
+/// WebSocket frames with passwords and data.
 fn own_targets(level: Level) -> Targets {
     Targets::new().with_target(OWN_TARGETS, level)
 }
@@ -85,7 +86,7 @@ impl Drop for LastLines {
     }
 }
 
-/// The way to the thread that writes. It takes one whole line at a time and never waits.
+/// The handle to the writer thread. It accepts one whole line at a time, and never blocks.
 #[derive(Clone)]
 pub struct LineWriter {
     lines: SyncSender<Vec<u8>>,
@@ -167,7 +168,7 @@ fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) 
 mod tests {
     use super::*;
 
-    /// Takes a line for each permission.
+    /// A test sink that accepts one line for each permit that it receives.
     struct Reader(Receiver<io::Result<()>>);
 
     impl Write for Reader {

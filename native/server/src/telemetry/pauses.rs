@@ -6,7 +6,8 @@ use core::time::Duration;
 use std::time::Instant;
 use std::{io, thread};
 
-/// Half of the usual period of a container's CPU limit, so that naps cannot keep in step with it.
+/// Half of the usual period of a container's CPU limit, so that the sleeps cannot synchronise with
+/// it.
 const NAP: Duration = Duration::from_millis(50);
 /// A busy machine may wake a thread this late without harm.
 const NOISE: Duration = Duration::from_millis(20);
@@ -32,7 +33,7 @@ pub(crate) fn start() -> io::Result<()> {
         .map(drop)
 }
 
-/// The sum of the pauses so far. It lacks what fell within the naps.
+/// The sum of the pauses so far. Pauses that fall within a sleep are not counted.
 pub(crate) fn total() -> Duration {
     Duration::from_micros(PAUSED_US.load(Ordering::Relaxed))
 }

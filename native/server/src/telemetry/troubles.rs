@@ -7,7 +7,7 @@ use otterkeeper_api::cluster::Trouble;
 use otterkeeper_api::names::TroubleKind;
 
 pub(crate) const SAMPLE_EVERY: Duration = Duration::from_secs(1);
-/// Good samples in a row that end a trouble.
+/// The number of consecutive good samples that end a trouble.
 const RECOVERY_SAMPLES: u32 = 15;
 /// How long a trouble is kept after its last symptom.
 const KEPT_FOR: Duration = Duration::from_secs(300);
@@ -26,7 +26,7 @@ struct Period {
     began: Instant,
     last_seen: Instant,
     bad_samples: u64,
-    /// Those since the last bad one.
+    /// The number of good samples since the last bad one.
     good_samples: u32,
     total: Duration,
     worst: Duration,
@@ -120,7 +120,8 @@ impl Period {
 mod tests {
     use super::*;
 
-    /// The troubles after runs of equal samples, as whether each goes on and its bad samples.
+    /// The troubles after runs of equal samples, each as whether it is ongoing, and its number of
+    /// bad samples.
     fn after(runs: &[(usize, Option<u64>)]) -> Vec<(bool, u64)> {
         let (mut log, mut now) = (TroubleLog::default(), Instant::now());
         for ms in runs.iter().flat_map(|(count, ms)| vec![*ms; *count]) {

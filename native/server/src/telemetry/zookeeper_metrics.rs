@@ -48,8 +48,8 @@ pub(crate) fn counters() -> [(&'static str, u64); 11] {
         ("commit_count", COMMITTED.get()),
         ("snap_count", SNAPSHOTS_SENT.get()),
         ("looking_count", LEADERLESS.count()),
-        // Steps of ZooKeeper's protocol between servers that do not exist here. Zabbix needs the
-        // keys.
+        // Counters for steps of ZooKeeper's server protocol that do not exist here. Zabbix needs
+        // the keys.
         ("diff_count", 0),
         ("revalidate_count", 0),
     ]

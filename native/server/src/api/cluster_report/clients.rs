@@ -25,9 +25,9 @@ const PATH_BYTES: usize = 1 << 20;
 /// Which sessions are wanted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SessionFilter {
-    /// Only sessions with higher numbers.
+    /// Only sessions with higher IDs.
     pub(crate) after: u64,
-    /// So many at most.
+    /// The maximum number of results.
     pub(crate) limit: usize,
     /// Only clients at this IP address, or at this IP:PORT.
     pub(crate) address: Option<String>,
@@ -39,7 +39,7 @@ pub(crate) struct WatchFilter {
     /// Only those after this one.
     #[serde(default)]
     pub(crate) after: Option<WatchListCursor>,
-    /// So many at most.
+    /// The maximum number of results.
     pub(crate) limit: usize,
     /// Only on this znode and on those below it.
     pub(crate) path: Option<String>,
@@ -49,7 +49,7 @@ pub(crate) struct WatchFilter {
     pub(crate) address: Option<String>,
 }
 
-/// Some of what a member found.
+/// One page of a member's results.
 #[derive(Serialize, Deserialize)]
 struct Found<T> {
     items: Vec<T>,
@@ -91,8 +91,8 @@ struct Watch {
     address: String,
 }
 
-/// The sessions of the cluster that the filter lets pass, in the order of their numbers; with
-/// `member`, only those that it serves; with `plain`, only those without TLS.
+/// The sessions of the cluster that match the filter, ordered by ID; with `member`, only those that
+/// it serves; with `plain`, only those without TLS.
 pub(crate) async fn sessions(
     peers: &Peers,
     filter: SessionFilter,
@@ -101,7 +101,7 @@ pub(crate) async fn sessions(
 ) -> api::Sessions {
     let limit = filter.limit;
     let asked = member.map_or_else(|| members(peers), |member| vec![member]);
-    // Without such a filter, sessions whose clients are away are listed too.
+    // Without such a filter, sessions whose clients are disconnected are listed too.
     let mut found = if member.is_none() && filter.address.is_none() && !plain {
         let (after, limit) = (filter.after, filter.limit);
         search(peers, move |present| present.replicated(after, limit)).await
@@ -153,12 +153,12 @@ fn in_json((session, member): (Session, Option<NodeId>)) -> api::Session {
     }
 }
 
-/// The watches of the cluster that the filter lets pass, in the order of their paths.
+/// The watches of the cluster that match the filter, ordered by path.
 pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches {
     let limit = filter.limit;
     let (parts, missing) = ask_all(peers, members(peers), &Question::Watches(filter)).await;
     let mut all = Vec::new();
-    // A member that has cut its list knows nothing of what comes after its end.
+    // If a member has truncated its list, the merged list is complete only up to that point.
     let mut end: Option<WatchListCursor> = None;
     for (member, part) in parts {
         let part: Found<Watch> = serde_json::from_value(part).unwrap_or_default();
@@ -246,7 +246,7 @@ struct Present {
     connections: Vec<ConnView>,
 }
 
-/// Searches the present state in a thread of its own, so that the node goes on meanwhile.
+/// Searches the present state in a thread of its own, so that the node keeps running meanwhile.
 async fn search<T: Send + 'static>(
     peers: &Peers,
     look: impl FnOnce(&Present) -> T + Send + 'static,

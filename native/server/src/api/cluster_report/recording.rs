@@ -1,5 +1,5 @@
-//! Passes a member's flight recording to another member, a part per question. The member keeps the
-//! blocks that it had at the first question, so that the parts fit together.
+//! Passes a member's flight recording to another member, one part per request. The member keeps the
+//! blocks that it had at the first request, so that the parts fit together.
 
 use core::cell::RefCell;
 use core::time::Duration;
@@ -21,7 +21,7 @@ const KEPT: usize = 2;
 /// A recording is dropped if nobody has asked for its next part for this long.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// The answer to a question for a recording.
+/// The reply to a request for a recording.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Part {

@@ -1,4 +1,4 @@
-//! What a member says of itself to viewers of the cluster.
+//! The report on itself that a member gives to viewers of the cluster.
 
 use std::time::Instant;
 

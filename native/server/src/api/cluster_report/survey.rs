@@ -22,9 +22,9 @@ use super::{Question, ms_since_1970};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
 
-/// Time between two looks at the cluster.
+/// The time between two polls of the cluster.
 const LOOK_EVERY: Duration = Cluster::REUSED_FOR;
-/// How long a look waits for a member that has answered lately, and for one that has not.
+/// How long a poll waits for a member that has answered lately, and for one that has not.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A member whose last answer is older counts as unreachable.
@@ -32,13 +32,13 @@ const FRESH: Duration = Duration::from_secs(3);
 
 /// A client that follows the cluster.
 pub(crate) struct Viewer {
-    /// Takes each state as JSON. A full one belongs to a viewer that does not read.
+    /// Receives each state as JSON. The channel fills up if the viewer does not read.
     pub(crate) states: mpsc::Sender<Bytes>,
     /// Closes the connection of the viewer.
     pub(crate) hang_up: Arc<Notify>,
 }
 
-/// What the HTTP port wants of the survey.
+/// A request from the HTTP port to the survey.
 pub(crate) enum SurveyRequest {
     /// The present state.
     Once(oneshot::Sender<Bytes>),
@@ -58,11 +58,11 @@ pub(crate) struct Survey {
 /// What is known of one other member.
 #[derive(Default)]
 struct Asked {
-    /// The question that has no answer yet.
+    /// The request that has no reply yet.
     open: Option<oneshot::Receiver<Value>>,
-    /// When the last question was asked.
+    /// When the last request was sent.
     since: Option<Instant>,
-    /// The last answer, and when it was asked for. So it is never older than it seems.
+    /// The last reply, and when it was requested, so that its age is never underestimated.
     answer: Option<(Instant, Answer)>,
 }
 
@@ -112,7 +112,7 @@ impl Survey {
         }
     }
 
-    /// Asks all members, and puts their answers together.
+    /// Polls all members, and combines their replies.
     async fn look(&mut self) -> Bytes {
         let state = match self.peers.lifecycle().node() {
             Some(node) => self.of_cluster(&node).await,
@@ -238,7 +238,7 @@ impl Viewer {
 }
 
 impl Asked {
-    /// Asks the member, unless a recent question waits for its answer.
+    /// Asks the member, unless a recent request is still pending.
     fn ask(&mut self, peers: &Peers, member: NodeId) {
         let is_recent = |since: Instant| since.elapsed() < FRESH;
         if self.open.is_some() && self.since.is_some_and(is_recent) {
@@ -248,7 +248,7 @@ impl Asked {
         self.since = Some(Instant::now());
     }
 
-    /// Asks another member for the report, unless an earlier question waits for its answer.
+    /// Asks another member for the report, unless an earlier request is still pending.
     fn ask_through(&mut self, peers: &Peers, relay: NodeId, member: NodeId) {
         if self.open.is_none() {
             let question = json!(Question::ReportOf(member.server_id()));
@@ -256,7 +256,7 @@ impl Asked {
         }
     }
 
-    /// Waits for the answer, though not for long.
+    /// Waits briefly for the reply.
     async fn hear(&mut self) {
         let is_known = self.fresh().is_some();
         let (Some(open), Some(since)) = (&mut self.open, self.since) else {
@@ -268,7 +268,7 @@ impl Asked {
         } else {
             soon.max(since + FIRST_REPLY_TIMEOUT)
         };
-        // A question without an answer stays open, and the next look finds what comes meanwhile.
+        // An unanswered request stays pending, and the next poll picks up a late reply.
         let Ok(answer) = timeout_at(until.into(), open).await else {
             return;
         };
@@ -287,7 +287,7 @@ impl Asked {
     }
 }
 
-/// A member with what it says, or with what is said of it.
+/// A member with its own report, or with what others report about it.
 fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMember {
     ClusterMember {
         id: member.id.server_id(),

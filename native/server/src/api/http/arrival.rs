@@ -14,15 +14,15 @@ pub(super) struct Arrival {
     pub(super) address: SocketAddr,
     /// Whether it comes from this machine.
     pub(super) is_local: bool,
-    /// Whether enough open files are left for a client to stay.
+    /// Whether enough file descriptors are left to keep the connection open.
     pub(super) may_stay: bool,
     /// Whether it came on the port of `--admin-listen`.
     pub(super) is_for_administrators: bool,
     /// The connection, which is open for as long as a request on it is handled.
     pub(super) socket: RawFd,
-    /// Closes the connection, whatever is under way on it.
+    /// Closes the connection, even during a request.
     pub(super) hang_up: Arc<Notify>,
-    /// What the client has proved by TLS.
+    /// The identity that the client has proved by TLS.
     pub(super) proof: Proof,
     /// Gives a WebSocket the ticket that it holds until it is admitted.
     pub(super) accepted: Accepted,

@@ -17,7 +17,7 @@ use crate::storage::new_cluster::is_inherited;
 const POLL: Duration = Duration::from_millis(10);
 /// The pause after a failed repair, each of which adds a session to the log.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
-/// The most entries that the status lists.
+/// The maximum number of entries that the status lists.
 const WRITERS_LISTED: usize = 100;
 
 /// The entries that grant any of these permissions.

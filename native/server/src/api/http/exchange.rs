@@ -1,5 +1,5 @@
-//! What an HTTP connection holds during a request: its place within the limits, its part of the
-//! member's account, or a ticket while it is unidentified.
+//! The resources that an HTTP connection holds during a request: its slot within the client limits,
+//! its part of the member's memory account, or a ticket while it is unidentified.
 //!
 //! None of that can leave the node's thread, but axum's handlers must be able to. They therefore
 //! reach the exchange through a variable of the connection's task.
@@ -31,9 +31,9 @@ use crate::net::socket::Socket;
 use crate::net::unidentified::Ticket;
 use crate::security::access_table::Access;
 
-/// About what a connection uses during a request, besides the head, the body and the reply.
+/// The estimated memory of a connection during a request, without the head, the body and the reply.
 const CONNECTION_BYTES: usize = 24 << 10;
-/// What TLS adds to that.
+/// The additional memory for TLS.
 const TLS_BYTES: usize = 24 << 10;
 /// The six parts of a download that are ready while its client is behind.
 const DOWNLOAD_BYTES: usize = 6 * (256 << 10);
@@ -82,9 +82,9 @@ enum Reply {
     Unknown,
     /// About this many bytes are being built.
     Expected(usize),
-    /// It keeps all these bytes until the last one is written.
+    /// The reply holds all these bytes until the last one is written.
     Whole(usize),
-    /// It is made piece by piece, for as long as this is alive.
+    /// The reply is produced piece by piece, for as long as this reference is alive.
     Stream(Weak<()>),
 }
 
@@ -141,7 +141,7 @@ impl Exchange {
         }
     }
 
-    /// Takes note of a request's reply.
+    /// Records a request's reply.
     pub(super) fn reply(&self, mut response: Response) -> Response {
         if let Some(account) = self.account.get() {
             account.finish_request();
@@ -272,7 +272,7 @@ impl Exchange {
 }
 
 impl Reply {
-    /// Whether hyper has all of it.
+    /// Whether the whole reply has been passed to hyper.
     fn is_handed_over(&self) -> bool {
         match self {
             Self::Unknown | Self::Expected(_) => false,
@@ -321,7 +321,7 @@ pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal
             return Poll::Ready(Ok(()));
         }
         if account.is_read_waiting() {
-            // The account keeps a place in line until the connection ends.
+            // The account keeps the connection queued until it closes.
             exchange.may_wait().map_err(Refusal::closing)?;
         }
         Poll::Pending
@@ -329,8 +329,8 @@ pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal
     poll_fn(|_| EXCHANGE.try_with(reserve).unwrap_or(Poll::Ready(Ok(())))).await
 }
 
-/// Gives back the room for a reply, and counts the request as waiting. Refuses it if the server
-/// cannot afford that.
+/// Releases the memory reserved for a reply, and counts the request as waiting. Refuses it if the
+/// server cannot afford that.
 pub(super) fn begin_waiting() -> Result<(), Refusal> {
     let begin = |exchange: &Rc<Exchange>| {
         exchange.update(|request| request.reply = Reply::Unknown);

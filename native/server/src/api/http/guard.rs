@@ -79,7 +79,7 @@ pub(super) async fn check(
             return refusal.into_response();
         }
     };
-    // A change can outlast its client or this server, and then this line is the only one.
+    // A change can outlast its client or this server, and then this line is its only record.
     record("invoked");
     let response = next.run(request).await;
     match response.status() {
@@ -99,7 +99,8 @@ fn flags(request: &Request) -> Vec<String> {
     set.map(|(name, _)| name).collect()
 }
 
-/// The answer to a method that a path does not have. The header `Allow` names those that it has.
+/// The response to a method that a path does not support. The `Allow` header lists those that it
+/// does.
 pub async fn wrong_method(request: Request) -> Refusal {
     let why = format!(
         "{} does not support {}: see the Allow header",
@@ -144,7 +145,8 @@ fn admit(
     }
 }
 
-/// An address can lead to another server by the time that a client sends its change.
+/// Checks that the request is meant for this cluster, because an address can point to another
+/// server by the time a client sends its change.
 async fn check_cluster(site: &SiteHandle, headers: &HeaderMap) -> Result<(), Refusal> {
     let Some(meant) = headers.get(CLUSTER_HEADER) else {
         return Ok(());
@@ -181,8 +183,8 @@ async fn check_origin(
     )
 }
 
-/// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super
-/// user's, make no exception.
+/// Applies `local-clients-only`. Credentials that ZooKeeper's client port accepts, such as a super
+/// user's, are not exempt.
 pub(super) async fn check_reach(
     reach: Reach,
     site: &SiteHandle,
@@ -258,7 +260,7 @@ pub(super) async fn permit(
         }
         Access::Clients(word) => may_see_clients(word, site, arrival, headers).await?,
         Access::Health | Access::Description => {}
-        // The handler asks again with the access of the command.
+        // The handler checks again, with the access level of the command.
         Access::Command => {}
         // The node checks these, as it does on the ZooKeeper port.
         Access::Connect | Access::Session | Access::Read | Access::Write | Access::Reconfig => {}
@@ -362,7 +364,7 @@ async fn proves_administration(
     .await?
 }
 
-/// The rule for backups.
+/// Checks the permission that a backup requires.
 pub(super) async fn may_see_everything(
     site: &SiteHandle,
     arrival: &Arrival,
@@ -408,7 +410,7 @@ async fn may_see_clients(
     {
         return Ok(());
     }
-    // These lists are no administration, so by default only the data decides.
+    // Reading these lists is not administration, so by default only the data's ACLs decide.
     let clearance = if site.security.guards_administration() {
         may_see_everything(site, arrival, headers).await
     } else {
@@ -448,7 +450,8 @@ pub(super) fn has_token(security: &Security, headers: &HeaderMap) -> bool {
     })
 }
 
-/// Whether a request comes from an administrator or a member, whom the client limits spare.
+/// Whether a request comes from an administrator or a member, who are exempt from the client
+/// limits.
 async fn is_exempt(
     access: Access,
     site: &SiteHandle,

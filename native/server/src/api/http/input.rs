@@ -1,5 +1,4 @@
-//! What a request says: its query, its JSON and its credentials. What is unknown or invalid is
-//! refused.
+//! Parses a request's query, JSON and credentials. Unknown or invalid input is refused.
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
@@ -103,7 +102,7 @@ pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, 
         let proof = String::from_utf8(BASE64.decode(proof.trim()).ok()?).ok()?;
         Some(("digest".to_owned(), proof))
     };
-    // A token is for administrators, and no identity of the node.
+    // A token is for administrators, and is not an identity that the node knows.
     let is_token = |value: &&header::HeaderValue| {
         let scheme = value.as_bytes().get(..7);
         scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case(b"bearer "))

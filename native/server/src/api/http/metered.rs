@@ -1,4 +1,5 @@
-//! The stream of an HTTP connection, which shows the connection's task how hyper's writes fare.
+//! Wraps the stream of an HTTP connection, so that the connection's task can see the progress of
+//! hyper's writes.
 
 use core::pin::Pin;
 use core::sync::atomic::Ordering::Relaxed;

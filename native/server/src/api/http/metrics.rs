@@ -62,7 +62,7 @@ pub(super) fn metrics_of(
 struct Metrics(String);
 
 impl Metrics {
-    /// Begins a metric: what it is, for Prometheus and for people.
+    /// Starts a metric with its type and help text.
     fn head(&mut self, kind: &str, name: &str, help: &str) {
         self.head_of(kind, &format!("otterkeeper_{name}"), help);
     }
@@ -108,7 +108,7 @@ impl Metrics {
     }
 }
 
-/// What is known of the process without its node.
+/// The metrics of the process that do not need its node.
 fn process(site: &Site, metrics: &mut Metrics) {
     let verdicts = site
         .peers

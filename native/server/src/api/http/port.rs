@@ -31,7 +31,7 @@ use crate::os::open_files::{Purpose, has_room};
 use crate::telemetry::incidents::note;
 
 /// A connection on which no whole request head arrives for this time is closed, also after earlier
-/// requests. What has become a WebSocket is no concern of this limit.
+/// requests. The limit does not apply to WebSockets.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
 /// Limit on the head of a request, with room for cookies and a Kerberos token.
@@ -127,7 +127,7 @@ pub(super) async fn serve(
             };
             let hang_up = Arc::clone(&arrival.hang_up);
             let exchange = Exchange::new(limits, arrival, ticket, silence_limit);
-            // Boxed, so that a silent connection reserves no room for it.
+            // Boxed, so that an idle connection does not reserve memory for this future.
             let served = Box::pin(serve_one(stream, address, router, exchange, silence_limit));
             tokio::select! {
                 () = served => {}
@@ -209,7 +209,7 @@ mod tests {
                 router,
                 limit,
             ));
-            // Nothing, half a request, and one whole request each lead to an end.
+            // No input, half a request, and one whole request all end with a closed connection.
             for (sent, answer) in [
                 ("", ""),
                 ("GET / HT", ""),

@@ -1,5 +1,4 @@
-//! Why a request to `/api/v1` is not carried out: a status code, and JSON in the words of the
-//! WebSocket.
+//! Why a request to `/api/v1` is refused: a status code, and JSON in the WebSocket API's format.
 
 use axum::Json;
 use axum::http::{StatusCode, header};

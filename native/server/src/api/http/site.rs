@@ -1,11 +1,10 @@
-//! Access of HTTP handlers to the server's state, and the check which requests may change or read
-//! it.
+//! How HTTP handlers access the server's state, and which requests may read or change it.
 //!
 //! Pages of other sites must not use the server through a visitor's browser. A browser sends an
 //! `Origin` with every request that opens a WebSocket or changes something. It must be this server
 //! or an allowed origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and
 //! may use any name. A browser sends a plain GET without one too: if it shows znodes, [`may_read`]
-//! tells browsers by another header.
+//! detects browsers by another header.
 
 use core::net::IpAddr;
 use std::rc::Rc;
@@ -36,8 +35,8 @@ pub struct Site {
     pub node: core::cell::OnceCell<NodeHandle>,
 }
 
-/// Limit on the calls from HTTP handlers that wait for the driver's thread. Further handlers wait
-/// to send theirs.
+/// The maximum number of calls from HTTP handlers that wait for the driver's thread. Further
+/// handlers wait to send theirs.
 const WAITING_CALLS: usize = 1_000;
 
 /// Runs closures on the driver's thread, where the [`Site`] lives. axum requires handlers that can
@@ -91,7 +90,7 @@ impl SiteHandle {
     }
 }
 
-/// Does something on the node's thread. It goes on even if the HTTP client closes its connection.
+/// Runs work on the node's thread. It continues even if the HTTP client closes its connection.
 pub(super) async fn on_node<T: Send + 'static>(
     site: &SiteHandle,
     does: impl AsyncFnOnce(Rc<Site>, NodeHandle) -> Result<T, Refusal> + Send + 'static,
@@ -127,7 +126,7 @@ pub(super) async fn while_caller_waits<T: Send + 'static>(
     .await
 }
 
-/// Why a process that ends answers nothing.
+/// The refusal of a server that is shutting down.
 pub(super) fn stopping() -> Refusal {
     Refusal::unavailable("the server is stopping")
 }

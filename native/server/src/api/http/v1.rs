@@ -139,7 +139,7 @@ mod tests {
     #[test]
     fn the_description_has_every_route_and_no_other() {
         let arrival = Arrival::local(Proof::default());
-        // Each call to the node fails, because nothing runs them.
+        // Each call to the node fails, because nothing runs the calls.
         let (site, _) = SiteHandle::new(Arc::default());
         let router = router()
             .method_not_allowed_fallback(wrong_method)

@@ -1,7 +1,6 @@
-//! One TCP connection of a ZooKeeper client: it cuts frames out of what the socket has, passes all
-//! of them to the node, and writes all replies that are there with one call. A connection that
-//! idles holds no buffers. It knows when to stop reading and when to close, but not what requests
-//! mean.
+//! One TCP connection of a ZooKeeper client: it splits the input into frames, passes all of them to
+//! the node, and writes all available replies with one call. An idle connection holds no buffers.
+//! It knows when to stop reading and when to close, but not what requests mean.
 
 mod login;
 mod outbox;
@@ -53,7 +52,7 @@ use crate::telemetry::zookeeper_metrics::{BYTES_RECEIVED, DROPPED, RESUMED};
 
 /// A connection to a server without a cluster is closed after this time.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
-/// Bytes that one read can bring. One buffer of this size serves all connections.
+/// The maximum bytes of one read. One buffer of this size serves all connections.
 const READ_BYTES: usize = 64 << 10;
 /// Bytes that a connection may read without taking a turn.
 const FREE_BYTES: usize = 16 << 10;
@@ -67,9 +66,9 @@ enum End {
     Done,
     /// The client closed the connection, or the socket failed.
     Gone,
-    /// The server closes the connection, and drops what the client has not taken.
+    /// The server closes the connection, and drops what the client has not read.
     Late,
-    /// The client broke the protocol or a limit, as this sentence about it says.
+    /// The client broke the protocol or a limit, as the message describes.
     CutOff(Incident, String),
 }
 
@@ -167,7 +166,7 @@ struct Connection {
     security: Arc<Security>,
     stream: Stream,
     address: String,
-    /// The identities of the client that are known before it speaks.
+    /// The identities of the client that are known before it sends anything.
     ids: Vec<Identity>,
     /// Released with the first packet or word.
     ticket: Ticket,
@@ -177,10 +176,10 @@ struct Connection {
     out: Rc<RefCell<Outbox>>,
     stage: Stage,
     sasl: Sasl,
-    /// Ends a handshake that takes too long, and a closing connection whose client takes no more
+    /// Ends a handshake that takes too long, and a closing connection whose client reads no more
     /// bytes.
     limit: Option<Pin<Box<Sleep>>>,
-    /// When a client whose read waits gets a pong that it has not asked for.
+    /// When to send an unsolicited ping reply to a client whose read is waiting.
     pong_timer: Option<Pin<Box<Sleep>>>,
     /// For each read that brought packets: the count of replies that answers all of them, and the
     /// time of the read.
@@ -210,7 +209,7 @@ const PREFETCH_FRAMES: usize = 32;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// Neither a four-letter word nor a first packet has come.
+    /// Neither a four-letter word nor a first packet has arrived.
     Fresh,
     /// The client has sent this four-letter word.
     Word(&'static str),
@@ -280,7 +279,7 @@ impl Connection {
             if !self.may_receive()? {
                 break;
             }
-            // A client that keeps the socket full must let the others in.
+            // A client that keeps the socket full must yield to the others.
             let is_bulk = self.last_read >= FREE_BYTES;
             if is_bulk && !self.server.node.turns().take(self.last_read, cx.waker()) {
                 break;
@@ -358,8 +357,8 @@ impl Connection {
             }
             return Ok(read);
         }
-        // Part of a frame is here already. Memory grows with the bytes that have come, never with
-        // the length that the frame claims.
+        // Part of a frame is here already. Memory grows with the bytes that have arrived, never
+        // with the length that the frame claims.
         let end = self.announced().map_or(0, |length| 4 + length);
         let mut rest = core::mem::take(&mut self.rest);
         let before = rest.len();
@@ -370,7 +369,7 @@ impl Connection {
         if matches!(read, Ok(Poll::Ready(()))) {
             self.decode_frames(&mut rest)?;
         }
-        // What follows a long frame must not keep its memory.
+        // The bytes after a long frame must not keep its buffer alive.
         let has_left_long_frame = before >= READ_BYTES && rest.len() < before;
         if has_left_long_frame {
             self.rest = BytesMut::from(rest.as_ref());
@@ -560,7 +559,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Answers a packet without the node, which only keeps the reply until its turn.
+    /// Answers a packet without the node, which only keeps the reply in order.
     fn answer(&self, id: ConnId, xid: i32, op: i32, reply: Bytes, close: Option<CloseReason>) {
         self.out.borrow_mut().window.ask(0, None);
         if close.is_some() {

@@ -93,8 +93,8 @@ pub(super) const fn letters(op: i32) -> &'static str {
 pub struct Hello {
     /// The session that the client asks for.
     pub connect: Connect,
-    /// Whether the packet ends with a read-only byte. The reply must have one exactly then, because
-    /// older clients drop the connection otherwise (ClickHouse#53749).
+    /// Whether the packet ends with a read-only byte. The reply must have one if and only if the
+    /// request has one, because older clients drop the connection otherwise (ClickHouse#53749).
     pub long: bool,
 }
 
@@ -323,8 +323,8 @@ pub(super) fn create(op: i32, reader: &mut Reader<'_>, inside: bool) -> Result<O
         }
         _ => op,
     };
-    // The core refuses a TTL of 0 with the error that ZooKeeper gives. It stands for all operations
-    // whose flags do not fit.
+    // The core refuses a TTL of 0 with the error that ZooKeeper gives. That TTL is therefore used
+    // for all operations whose flags do not match.
     let mode = match (op, flags) {
         (op::CREATE_TTL, 5) => CreateMode::Ttl { ms: ttl },
         (op::CREATE_TTL, 6) => CreateMode::TtlSequential { ms: ttl },

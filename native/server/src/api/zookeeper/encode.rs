@@ -19,7 +19,7 @@ const MOST_RESERVED_PER_NAME: usize = 256;
 pub(super) enum Tag {
     /// The first packet.
     Handshake {
-        /// Whether the packet had the read-only byte. The reply carries one exactly then.
+        /// Whether the packet had the read-only byte. The reply carries one only in that case.
         long: bool,
         /// Whether the packet named a session.
         resumes: bool,

@@ -1,5 +1,5 @@
-//! ZooKeeper's port before the cluster has been formed. Probes get their answers, so that the other
-//! members are started, and clients are sent away at once, to try another server.
+//! ZooKeeper's port before the cluster has been formed. Probes are answered, so that the other
+//! members get started, and clients are disconnected at once, so that they try another server.
 
 use core::convert::Infallible;
 use std::rc::Rc;

@@ -217,7 +217,7 @@ fn monitor(text: &mut String, facts: &Facts, more: &MoreFacts) -> fmt::Result {
     let (least, mean, most) = facts.latency_us;
     line("version", &VERSION)?;
     line("server_state", &facts.mode.unwrap_or("unknown"))?;
-    // A member that is not in step with its leader has no mode, and gives no values.
+    // A member that is not in sync with its leader has no mode, and gives no values.
     match facts.mode {
         Some("leader") => line("peer_state", &"leading - broadcast")?,
         Some("follower") => line("peer_state", &"following - broadcast")?,

@@ -20,8 +20,8 @@ const FLAGS: u8 = 0b1111_1000;
 /// What a connection must remember to speak ClickHouse Keeper's dialect.
 #[derive(Default)]
 pub struct Dialect {
-    /// Whether the client has been sent the feature flags. Only this tells ClickHouse from other
-    /// clients, which send the same multi-reads but expect another reply.
+    /// Whether the client has been sent the feature flags. Only this distinguishes ClickHouse from
+    /// other clients, which send the same multi-reads but expect another reply.
     has_flags: bool,
     /// The replies to come that differ from ZooKeeper's, by xid and operation.
     shapes: BTreeMap<(i32, i32), Shape>,

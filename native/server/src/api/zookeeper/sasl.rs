@@ -145,7 +145,7 @@ impl Proof<'_> {
     }
 }
 
-/// Compares two texts in constant time.
+/// Compares two strings in constant time.
 fn is_same(a: &str, b: &str) -> bool {
     let apart = a
         .bytes()

@@ -498,7 +498,7 @@ fn access_control_lists() {
             watch: false,
         })),
     );
-    // kazoo writes an empty text as null.
+    // kazoo writes an empty string as null.
     let acl = vec![Acl {
         perms: 1,
         scheme: "auth".into(),
@@ -693,7 +693,7 @@ fn ephemerals_and_the_number_of_all_children() {
             watch: false,
         }))
     };
-    // kazoo writes an empty text as null.
+    // kazoo writes an empty string as null.
     let text = "0000000c 00000007 00000067 ffffffff";
     check_packet(text, 7, 103, quiet(ReadKind::Ephemerals, ""));
     let text = "0000000e 00000007 00000068 00000002 2f61";

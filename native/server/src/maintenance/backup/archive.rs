@@ -1,6 +1,6 @@
 //! The directory of scheduled backups. A member owns the files named
-//! `otterkeeper-CLUSTER-MEMBER-TIME.backup` with its own cluster and number, so members can share a
-//! directory, and a new cluster never deletes the backups of an old one.
+//! `otterkeeper-CLUSTER-MEMBER-TIME.backup` with its own cluster and member ID, so members can
+//! share a directory, and a new cluster never deletes the backups of an old one.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Seek, Write};
@@ -90,7 +90,7 @@ impl Archive {
             .try_for_each(|(_, path)| fs::remove_file(path))
     }
 
-    /// This member's files, newest first. `has_ending` judges what follows `.backup` in a name.
+    /// This member's files, newest first. `has_ending` checks what follows `.backup` in a name.
     fn list(&self, has_ending: fn(&str) -> bool) -> io::Result<Vec<(SystemTime, PathBuf)>> {
         let time_in = |name: &str| {
             let (time, ending) = name.strip_prefix(&self.prefix)?.split_once(".backup")?;

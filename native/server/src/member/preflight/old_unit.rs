@@ -12,25 +12,26 @@ use crate::os::systemd::{self, Dependent, OUR_UNIT};
 /// The server that the plan replaces.
 #[derive(Clone, Copy)]
 pub(super) enum OldServer {
-    /// With its process, if that is visible.
+    /// A ZooKeeper, with its PID if that is visible.
     ZooKeeper(Option<i32>),
-    /// A member that moves to the service.
+    /// An Otterkeeper member that moves to the packaged service, with its PID if that is visible.
     Member(Option<i32>),
 }
 
 #[derive(Default)]
 pub(super) struct OldUnits {
-    /// The unit that runs ZooKeeper, unless it needs no block.
+    /// The unit that runs ZooKeeper, if it must be blocked from starting again.
     pub(super) to_block: Option<String>,
-    /// What the operator must know.
+    /// The messages for the operator.
     pub(super) lines: Vec<String>,
 }
 
 impl OldUnits {
-    /// `service_root` is present if the plan is for the packaged service.
+    /// Finds the old server's units, and checks what depends on them. `service_root` is present if
+    /// the plan is for the packaged service.
     ///
     /// # Errors
-    /// If a unit cannot do without one of these, unless the operator accepts that.
+    /// If another unit requires one of the old units, unless the operator accepts that.
     pub(super) fn check(
         server: OldServer,
         service_root: Option<&Path>,
@@ -117,7 +118,8 @@ impl OldUnits {
     }
 }
 
-/// Such a unit belongs to another ZooKeeper than the one that the check has found.
+/// Whether a unit runs Java. Such a unit belongs to a ZooKeeper other than the one that the check
+/// has found.
 fn runs_java(unit: &str) -> bool {
     let (visible, _) = ServerProcess::java();
     let mut services = visible

@@ -14,8 +14,8 @@ use crate::security::ClientCertificates;
 use crate::settings::{Running, Setup};
 use crate::storage::identity::Identity;
 
-/// How many znodes two counts of the same tree can differ by, because versions have different
-/// system znodes.
+/// The maximum difference between two znode counts of the same tree, because versions have
+/// different system znodes.
 const SYSTEM_ZNODES: u64 = 4;
 
 /// How long the server gets to finish the writes that are in flight.
@@ -35,7 +35,7 @@ pub(super) struct Preview {
     pub(super) details: Vec<String>,
     /// ZooKeeper's answer to `srvr`, if the files match it.
     pub(super) confirmed: Option<Served>,
-    /// How far the files go.
+    /// The last zxid in the files.
     pub(super) zxid: u64,
     config_acl: Option<Vec<Acl>>,
     has_hard_quotas: bool,
@@ -185,7 +185,7 @@ pub(super) fn describe(Served { zxid, znodes }: Served) -> String {
     format!("{znodes} znodes as of zxid {zxid:#x}")
 }
 
-/// Whether the files fit what the server answered before and after they were read.
+/// Whether the files are consistent with what the server answered before and after they were read.
 fn agrees(files: Served, before: Served, after: Served) -> bool {
     // A new epoch has a zxid before it has a transaction.
     let is_behind = files.zxid < before.zxid && before.zxid as u32 != 0;
@@ -270,7 +270,8 @@ fn clients(server: &Setup) -> String {
     format!("who may connect: {who}")
 }
 
-/// Those whom the ACL of `/zookeeper/config` lets write it, or give themselves that right.
+/// The identities that the ACL of `/zookeeper/config` allows to write it, or to grant themselves
+/// that permission.
 fn config_writers(list: Option<Vec<Acl>>) -> String {
     let Some(mut list) = list else {
         return "any user who may write /zookeeper/config".into();

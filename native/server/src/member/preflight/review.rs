@@ -1,4 +1,4 @@
-//! `serve --check`: judges a start, and compares it with the ZooKeeper that it would replace.
+//! `serve --check`: checks a start, and compares it with the ZooKeeper that it would replace.
 
 use std::env::set_current_dir;
 use std::path::{Path, PathBuf, absolute};
@@ -67,7 +67,8 @@ impl Review {
         self.save.as_deref().map_or(Ok(None), Service::of)
     }
 
-    /// Returns the operator's flags over the member's, and enters the member's working directory.
+    /// Returns the member's flags overridden by the operator's, and changes to the member's working
+    /// directory.
     pub fn continue_member(
         &mut self,
         member: &RunningMember,

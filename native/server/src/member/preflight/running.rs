@@ -13,7 +13,7 @@ pub struct RunningMember {
 }
 
 impl RunningMember {
-    /// Those that this user can read.
+    /// All running members whose processes this user can read.
     #[must_use]
     pub fn all() -> Vec<Self> {
         let (processes, _) = ServerProcess::matching(

@@ -1,5 +1,5 @@
-//! Refuses a plan that describes another server than the ZooKeeper that it would replace. Such a
-//! swap could split an ensemble, or import old data.
+//! Refuses a plan that describes a different server from the ZooKeeper that it would replace. Such
+//! a swap could split an ensemble, or import old data.
 
 use std::collections::BTreeSet;
 use std::path::{Path, absolute};

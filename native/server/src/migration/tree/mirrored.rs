@@ -1,4 +1,4 @@
-//! What a cluster that mirrors a ZooKeeper must take over of its znodes.
+//! The changes that a mirror needs to match ZooKeeper's znodes.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use super::{List, Tree, Znode, is_ephemeral};
 
 /// About how many bytes one request has, so that it holds up no others.
 const REQUEST_BYTES: usize = 256 << 10;
-/// Estimated bytes of a change beside its path and data.
+/// Estimated bytes of a change in addition to its path and data.
 const BESIDE_DATA: usize = 64;
 
 /// The timeout of a session of which only the znodes are known: ZooKeeper's default maximum.
@@ -106,7 +106,7 @@ impl Tree {
         }
         let (mut changes, mut bytes) = (Vec::new(), 0);
         while let Some(path) = changed.pop_first() {
-            // The members are those of the mirror.
+            // The mirror keeps its own member list.
             if &*path != path::CONFIG {
                 let change = self.mirrored(path)?;
                 let data = change.znode.as_ref().and_then(|znode| znode.data.as_ref());

@@ -7,7 +7,7 @@ use otterkeeper_node::service::machine::ImportedSession;
 
 use super::{Tree, is_ttl};
 
-/// What becomes of ZooKeeper's sessions.
+/// The outcome for ZooKeeper's sessions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settled {
     kept: Count,

@@ -1,6 +1,6 @@
 //! Ends a TLS record with each frame of ZooKeeper's protocol.
 //!
-//! kazoo reads one frame and then waits on its socket. A second frame in the same record would lie
+//! kazoo reads one frame and then waits on its socket. A second frame in the same record would stay
 //! in its TLS buffer until the next ping. The records still share system calls.
 
 use core::pin::Pin;
@@ -24,8 +24,8 @@ impl FrameRecords {
     }
 }
 
-/// Writes each frame separately until `records` is full, and returns how many bytes it took. The
-/// text of a four-letter word's reply reads as one very long frame.
+/// Writes each frame separately until `records` is full, and returns how many bytes it consumed.
+/// The text of a four-letter word's reply reads as one very long frame.
 fn write_frames(records: &mut impl Write, bytes: &[u8], left: &mut usize) -> io::Result<usize> {
     let mut rest = bytes;
     while !rest.is_empty() {
@@ -54,7 +54,7 @@ impl AsyncWrite for FrameRecords {
         ready!(self.as_mut().poll_flush(cx))?;
         let Self { stream, left } = &mut *self;
         let taken = write_frames(&mut stream.get_mut().1.writer(), bytes, left)?;
-        // What the socket does not take now goes out with the next write or flush.
+        // What the socket does not accept now goes out with the next write or flush.
         let _ = self.poll_flush(cx)?;
         Poll::Ready(Ok(taken))
     }

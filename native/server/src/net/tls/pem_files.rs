@@ -14,7 +14,7 @@ use crate::telemetry::certificate_expiry::{self, Validity};
 /// Turns the content of a file into plain PEM, with its password.
 type Decode = fn(&[u8], &Path, Option<&str>) -> io::Result<Vec<u8>>;
 
-/// Something for each file.
+/// One value for each of the files.
 #[derive(PartialEq, Eq)]
 pub(super) struct Each<T> {
     pub(super) certificate: T,

@@ -23,7 +23,7 @@ impl QuorumConnector {
     /// Reads the key store `own` and the trust store `trusted`.
     ///
     /// # Errors
-    /// If a store cannot be read, or the key does not fit the certificate.
+    /// If a store cannot be read, or the key does not match the certificate.
     pub(crate) fn load(
         own: &StoreFile,
         trusted: &StoreFile,

@@ -1,5 +1,5 @@
 //! Turns Java's key stores (PKCS12 and JKS) and encrypted keys into plain PEM, in memory. The
-//! content tells the format.
+//! format is detected from the content.
 
 use core::fmt::Display;
 use std::io;
@@ -25,7 +25,7 @@ enum Entry {
 /// returned as it is.
 ///
 /// # Errors
-/// If the password does not open it, or a store has not exactly one key.
+/// If the password does not open it, or a store does not have exactly one key.
 pub(crate) fn identity(bytes: &[u8], file: &Path, password: Option<&str>) -> io::Result<Vec<u8>> {
     let Some(entries) = entries(bytes, password).map_err(|why| named(file, why))? else {
         return decrypted(bytes, password).map_err(|why| named(file, why));

@@ -4,7 +4,7 @@
 use x509_parser::asn1_rs::{Tag, ToDer};
 use x509_parser::prelude::{AttributeTypeAndValue, FromDer, X509Certificate};
 
-/// The attributes that have a name in RFC 2253. All others stand there by their numbers.
+/// The attributes that have a name in RFC 2253. All others are written as OIDs.
 const NAMES: [(&str, &str); 9] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.7", "L"),

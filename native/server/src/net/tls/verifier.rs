@@ -1,6 +1,6 @@
-//! How a member checks the certificate of a member that it dials. Which member answers is known by
-//! its replica id, and members move: so the names in the certificate do not count here. `host`
-//! checks them if the settings ask for it.
+//! How a member checks the certificate of a member that it dials. Members are identified by their
+//! replica ID, and can move, so the names in the certificate are not checked here. `host` checks
+//! them if the settings ask for it.
 
 use std::io;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, Sign
 
 #[derive(Debug)]
 pub(super) struct MemberVerifier {
-    /// Absent if no authority is known. The members' secret then tells a member from others.
+    /// Absent if no authority is known. The members' secret then identifies members.
     chain: Option<Arc<WebPkiServerVerifier>>,
     pinned: Vec<CertificateDer<'static>>,
     provider: Arc<CryptoProvider>,
@@ -54,7 +54,7 @@ impl ServerCertVerifier for MemberVerifier {
             return Ok(ServerCertVerified::assertion());
         }
         match chain.verify_server_cert(own, above, name, ocsp, now) {
-            // The name is looked at last, when all else is in order.
+            // The name is checked last, so everything else is valid.
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => Ok(ServerCertVerified::assertion()),

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::OUR_UNIT;
 
-/// In falling precedence.
+/// The folders of unit files, highest precedence first.
 const FOLDERS: [&str; 5] = [
     "etc/systemd/system",
     "run/systemd/system",

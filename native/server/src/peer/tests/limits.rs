@@ -1,4 +1,4 @@
-//! What a stranger and an admitted peer can make a member hold.
+//! How much memory an unauthenticated and an admitted peer can make a member hold.
 
 use core::time::Duration;
 use std::collections::BTreeMap;

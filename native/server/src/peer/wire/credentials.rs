@@ -1,8 +1,8 @@
 //! How members recognise each other: by a secret that all of them know, or by certificates that
 //! only they have.
 //!
-//! Each end proves the secret without sending it, by a checksum over what belongs to this
-//! connection alone. So nothing that was heard on one connection is a proof on another.
+//! Each end proves the secret without sending it, by a checksum over values that are unique to this
+//! connection. So a proof that was overheard on one connection is useless on another.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -15,13 +15,13 @@ use crate::peer::Peers;
 use crate::security::Secret;
 use otterkeeper_node::lifecycle::{Lifecycle, Refusal};
 
-/// The header in which the end that answers a connection sends its random text.
+/// The header in which the accepting end sends its nonce.
 pub(crate) const NONCE: &str = "x-otterkeeper-nonce";
 
-/// A connection between two servers, as far as they recognise each other by it.
+/// The parts of a connection by which two servers authenticate each other.
 #[derive(Default)]
 pub(crate) struct Channel {
-    /// What belongs to this connection alone: random texts of both ends, and what TLS derives.
+    /// The values unique to this connection: both ends' nonces, and the TLS channel binding.
     transcript: Vec<u8>,
     is_encrypted: bool,
     /// Whether the other end has shown the certificate of a member.
@@ -47,7 +47,7 @@ impl Channel {
     /// A connection that this server has dialled.
     pub(in crate::peer) fn dialled(key: &[u8], nonce: &[u8], binding: Option<Binding>) -> Self {
         Self {
-            // Without it there would be no connection, if certificates are demanded.
+            // If certificates are required, the TLS handshake has already verified it.
             has_certificate: binding.is_some(),
             ..Self::new(key, nonce, binding)
         }
@@ -99,8 +99,8 @@ impl Peers {
         secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
     }
 
-    /// Decides whether the server that sent `hello` is one that may know the members. `end` is its
-    /// own.
+    /// Checks that the server that sent `hello` has a member's credentials. `end` is that server's
+    /// end.
     pub(in crate::peer) fn recognise(
         &self,
         hello: &Hello,

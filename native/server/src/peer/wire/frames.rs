@@ -1,7 +1,8 @@
 //! WebSocket frames between members. The library opens the connection and encodes the headers.
 //!
-//! Its own stream would not do: it cannot raise its limits once a peer is admitted, its buffers
-//! keep their largest size, and it does not show that a long frame is still arriving.
+//! The library's own stream type is not suitable: it cannot raise its limits once a peer is
+//! admitted, its buffers keep their largest size, and it does not show that a long frame is still
+//! arriving.
 
 use core::hash::BuildHasher;
 use core::mem;
@@ -24,10 +25,10 @@ use crate::net::websocket_frame::{self, apply_mask};
 pub(in crate::peer) const READ_BYTES: usize = 16 << 10;
 /// Frames are collected until they have this size.
 const WRITE_BYTES: usize = 64 << 10;
-/// A longer message is sent in fragments of this size. A reader sets at most this much aside for
+/// A longer message is sent in fragments of this size. A reader allocates at most this much for
 /// bytes that have not arrived, and lets the node run after each such amount.
 pub(super) const FRAGMENT_BYTES: usize = 2 << 20;
-/// What a frame counts for beside its payload, so that a flood of short ones also yields.
+/// The weight of a frame in addition to its payload, so that a flood of short frames also yields.
 const FRAME_WEIGHT: usize = 2 << 10;
 
 /// Both directions of a connection.

@@ -17,8 +17,9 @@ use crate::driver::budget::Budget;
 /// Version of the handshake and of the messages after it.
 pub(in crate::peer) const VERSION: u32 = 1;
 
-/// Limit on a handshake, which is all that a stranger can make a member hold. A member takes up to
-/// 1 KiB of it if its addresses have the greatest length, and usually about 150 bytes.
+/// The maximum size of a handshake, which is all that an unauthenticated peer can make a member
+/// hold. A member takes up to 1 KiB of it if its addresses have the greatest length, and usually
+/// about 150 bytes.
 pub(in crate::peer) const HANDSHAKE_BYTES: usize = 64 << 10;
 
 /// The first frame of the member that dials, and the reply to it.
@@ -44,17 +45,17 @@ pub(in crate::peer) struct SecretProof {
     /// Made with the secret as versions up to 0.1.1 read it. They know only this field.
     #[serde(rename = "proof", skip_serializing_if = "Option::is_none")]
     pub(in crate::peer) untrimmed: Option<String>,
-    /// Made with the secret without a byte-order mark and blanks around it, if it has any.
+    /// Made with the secret without a byte-order mark and surrounding whitespace, if it has any.
     #[serde(rename = "trimmed_proof", skip_serializing_if = "Option::is_none")]
     pub(in crate::peer) trimmed: Option<String>,
 }
 
-/// What a member says about itself.
+/// A member's description of itself.
 #[derive(Clone, Serialize)]
 pub(in crate::peer) struct Hello {
     pub(in crate::peer) version: u32,
     pub(in crate::peer) lane: LaneKind,
-    /// Whether `clients` has changed, and the configuration has yet to take it over.
+    /// Whether `clients` has changed, and the configuration has yet to adopt it.
     pub(in crate::peer) has_new_clients: bool,
     /// Whether the sender answers questions.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
@@ -77,7 +78,7 @@ impl Deref for Hello {
     }
 }
 
-/// The fields of a [`Hello`] beside its greeting. The two are read in separate passes, because
+/// The fields of a [`Hello`] other than its greeting. The two are read in separate passes, because
 /// `flatten` would buffer all unknown fields, at many times their size.
 #[derive(Deserialize)]
 struct Head {

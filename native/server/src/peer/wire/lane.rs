@@ -80,8 +80,8 @@ impl Lane {
         }
     }
 
-    /// Queues a message. Returns false if the queue is full, or holds `share` bytes beside its
-    /// longest message.
+    /// Queues a message. Returns false if the queue is full, or holds `share` bytes in addition to
+    /// its longest message.
     pub(in crate::peer) fn push(&self, kind: Data, bytes: Bytes, share: usize) -> bool {
         let length = bytes.len();
         let message = Queued {
@@ -115,7 +115,7 @@ impl Lane {
     }
 
     /// Writes queued frames until the connection ends, with one flush for all frames of a step.
-    /// `ping` gives what each ping carries, `stall` how much longer the peer may be silent, and
+    /// `ping` returns each ping's payload, `stall` how much longer the peer may be silent, and
     /// `traffic` counts the bytes.
     pub(in crate::peer) async fn write(
         &self,
@@ -157,8 +157,8 @@ impl Lane {
     }
 }
 
-/// Sends a long message in fragments, without holding up the node. A ping after each shows a
-/// released member that the connection is alive.
+/// Sends a long message in fragments, without holding up the node. A ping after each shows a member
+/// of an earlier release that the connection is alive.
 async fn send(writer: &mut Writer<impl AsyncWrite + Unpin>, message: &Queued) -> io::Result<()> {
     let mut opcode = OpCode::Data(message.kind);
     if message.bytes.len() <= FRAGMENT_BYTES {

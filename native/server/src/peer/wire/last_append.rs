@@ -1,5 +1,5 @@
-//! The bytes of the last append of a step. Followers that are equally far get the same entries,
-//! which are encoded once.
+//! Caches the encoding of a step's last append. Followers at the same position get the same
+//! entries, which are encoded once.
 
 use core::cell::RefCell;
 

@@ -9,8 +9,8 @@ use otterkeeper_node::lifecycle::Mark;
 /// Limit on the pairs in one pulse. A WebSocket's ping carries at most 125 bytes.
 const PAIRS: usize = 7;
 
-/// The mark of no replica. Its pair says that the sender's disk is nearly full; members of earlier
-/// versions ignore it.
+/// A mark that belongs to no replica. A pair with it means that the sender's disk is nearly full;
+/// members of earlier versions ignore it.
 const NO_ROOM: Mark = Mark(0);
 
 #[derive(Clone, PartialEq, Eq, Debug)]

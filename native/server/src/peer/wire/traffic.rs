@@ -1,4 +1,4 @@
-//! What goes over the connections to a peer, and how long a ping takes there and back.
+//! Traffic counters and ping round-trip times of the connections to a peer.
 
 use core::cell::{Cell, RefCell};
 use core::time::Duration;
@@ -42,7 +42,7 @@ impl Traffic {
         self.pinged.replace(Some(ping));
     }
 
-    /// Takes the answer to a ping, which carries what the ping did.
+    /// Handles a pong, which echoes the ping's payload.
     pub(in crate::peer) fn pong(&self, carried: &Bytes) {
         self.hear();
         let mut pinged = self.pinged.borrow_mut();
@@ -79,7 +79,7 @@ impl Traffic {
         Some(longest.saturating_sub(self.min_round_trip()?))
     }
 
-    /// The peer has restarted, so its silence was no fault of the link.
+    /// The peer has restarted, so its silence was not the link's fault.
     pub(in crate::peer) fn forget_wait(&self) {
         self.hear();
         self.awaited_since.set(None);
@@ -100,7 +100,7 @@ impl Traffic {
 #[derive(Debug)]
 pub(crate) struct LinkView {
     pub(crate) to: NodeId,
-    /// Whether both connections are there.
+    /// Whether both connections are up.
     pub(crate) is_up: bool,
     pub(crate) round_trip: Option<Duration>,
     pub(crate) min_round_trip: Option<Duration>,
@@ -109,7 +109,7 @@ pub(crate) struct LinkView {
 }
 
 impl Peers {
-    /// The links to all peers, in the order of their numbers.
+    /// The links to all peers, ordered by ID.
     pub(crate) fn links(&self) -> Vec<LinkView> {
         let peers = self.0.peers.borrow();
         let links = peers.iter().map(|(to, peer)| {

@@ -109,7 +109,7 @@ library! {
     gss_delete_sec_context(&mut Handle, Handle);
 }
 
-/// A failed call, in the library's words.
+/// A failed call, with the library's message.
 #[derive(Debug)]
 pub(crate) struct Error(String);
 
@@ -156,7 +156,7 @@ impl Library {
         self.text_of(&full)
     }
 
-    /// The credential that accepts tickets for this principal, and no other mechanism than
+    /// The credential that accepts tickets for this principal, and no mechanism other than
     /// Kerberos.
     pub(super) fn credential(&self, keytab: &CStr, principal: &str) -> Result<Owned<'_>, Error> {
         self.credential_of(keytab, &self.name(principal)?)

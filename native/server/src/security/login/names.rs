@@ -66,7 +66,7 @@ struct Substitution {
     is_global: bool,
 }
 
-/// A text with references such as `$1`.
+/// A string with references such as `$1`.
 #[derive(Clone, Debug)]
 struct Template(Vec<Piece>);
 

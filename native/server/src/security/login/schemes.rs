@@ -12,8 +12,8 @@ use sha2::Digest;
 
 use crate::security::identity;
 
-/// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds
-/// no identity for it.
+/// The scheme that replaces one which was already checked here. The node confirms it in request
+/// order, and adds no identity for it.
 pub(crate) const SETTLED: &str = "ip";
 
 type Hash = fn(&[u8]) -> Vec<u8>;
@@ -44,7 +44,7 @@ pub struct Algorithm(Option<Hash>);
 impl FromStr for Algorithm {
     type Err = String;
 
-    /// Like Java, this takes any letter case, and `SHA256` for `SHA-256`.
+    /// Like Java, this accepts any letter case, and `SHA256` for `SHA-256`.
     fn from_str(name: &str) -> Result<Self, String> {
         let plain = |name: &str| name.replace('-', "").to_uppercase();
         if matches!(&*plain(name), "SHA" | "SHA1") {
@@ -85,7 +85,7 @@ impl Algorithm {
 pub(crate) struct Schemes {
     pub(crate) algorithm: Algorithm,
     pub(crate) super_digest: Option<String>,
-    /// The names of this cluster, where `*` stands for any. Without one, the `ensemble` scheme is
+    /// The names of this cluster, where `*` matches any. Without one, the `ensemble` scheme is
     /// unknown.
     pub(crate) ensembles: Vec<String>,
 }
@@ -103,7 +103,7 @@ impl Schemes {
         }
     }
 
-    /// Judges credentials in the node's place where necessary, and then changes their scheme so
+    /// Checks credentials instead of the node where necessary, and then changes their scheme so
     /// that the node only confirms them. Returns the identities that the caller must give the
     /// client.
     pub(crate) fn settle(

@@ -14,7 +14,7 @@ const BLANKS: [char; 3] = [' ', '\t', '\x0c'];
 pub(super) fn parse(bytes: &[u8]) -> Result<Vec<(usize, String, String)>, usize> {
     let text = String::from_iter(bytes.iter().copied().map(char::from)).replace("\r\n", "\n");
     let (mut entries, mut whole, mut first) = (Vec::new(), String::new(), 0);
-    // The extra line ends an entry that the last one continues.
+    // The extra empty line ends an entry whose last line has a continuation.
     for (number, line) in (1..).zip(text.split(['\n', '\r']).chain([""])) {
         let line = line.trim_start_matches(BLANKS);
         if whole.is_empty() {

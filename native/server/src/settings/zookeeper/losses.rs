@@ -14,7 +14,8 @@ const GUARDS: &str = "admin-cert allow-plain digest- enforce-auth ensemble-name 
 /// The words that list sessions or paths.
 const REVEALING_WORDS: [&str; 4] = ["cons", "dump", "wchc", "wchp"];
 
-/// Something that the swap would take away. Its text never quotes a value that may be secret.
+/// A feature or protection that the swap would remove. Its message never quotes a value that may be
+/// secret.
 pub(crate) struct Loss {
     /// The setting that would prevent it.
     pub(crate) setting: &'static str,
@@ -85,7 +86,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// The operator may replace a store or a user, but not demand less than ZooKeeper does.
+    /// The operator may replace a store or a user, but not be less strict than ZooKeeper does.
     fn weakened_guards(&mut self) {
         let ours = &self.server.node.enforce_auth;
         if let Some(theirs) = self.real.0.get("enforce-auth")
@@ -153,7 +154,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// A port that only closes is no loss: the verdict announces it.
+    /// A port that only closes is not a loss: the verdict announces it.
     fn monitoring_ports(&mut self, needed: &Settings) {
         for name in ["commands-listen", "metrics-listen"] {
             let theirs = needed.given(name);

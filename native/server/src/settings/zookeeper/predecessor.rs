@@ -18,7 +18,7 @@ pub(in crate::settings) const PORTS: [&str; 5] = [
 pub(crate) struct Predecessor {
     pub(crate) data_dir: Option<PathBuf>,
     pub(crate) log_dir: Option<PathBuf>,
-    /// Other directories in which ZooKeeper's data may be, if the settings mislead.
+    /// Other directories in which ZooKeeper's data may be, if the settings are wrong.
     pub(crate) elsewhere: Vec<PathBuf>,
     /// The key that forbids a start without `version-2`, and the one that forbids an empty tree.
     pub(crate) needs_directory: Option<String>,
@@ -45,7 +45,7 @@ pub(crate) struct Predecessor {
 }
 
 impl Predecessor {
-    /// Completes what the settings say with what was read from `zoo.cfg`.
+    /// Merges the values from the settings over those that were read from `zoo.cfg`.
     pub(crate) fn over(self, mut read: Self) -> Self {
         read.dual_stack.extend(self.dual_stack);
         read.observers.extend(self.observers);
@@ -59,7 +59,7 @@ impl Predecessor {
         }
     }
 
-    /// The settings that tell a start the same.
+    /// The settings that pass the same information to a later start.
     pub(in crate::settings) fn settings(
         &self,
     ) -> impl Iterator<Item = (&'static str, Vec<String>)> {

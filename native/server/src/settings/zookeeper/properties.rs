@@ -35,7 +35,7 @@ pub(super) fn numbered(text: &str) -> Vec<(usize, String, String)> {
     values
 }
 
-/// Whether a line ends with a backslash that belongs to no other one.
+/// Whether a line ends with a backslash that is not escaped.
 fn has_more(line: &str) -> bool {
     let backslashes = line.bytes().rev().take_while(|byte| *byte == b'\\');
     backslashes.count() % 2 == 1

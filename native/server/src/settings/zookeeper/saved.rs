@@ -15,7 +15,7 @@ const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again aft
 
 impl Settings {
     /// Saves these settings, and each literal secret in a file beside them. Nothing is overwritten.
-    /// The file begins with the `evidence`, which says what the check could and could not verify.
+    /// The file begins with the `evidence`, which states what the check could and could not verify.
     /// With an `owner`, the files belong to that user instead of the caller.
     pub(crate) fn save(
         self,

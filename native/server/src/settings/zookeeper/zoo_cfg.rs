@@ -1,8 +1,8 @@
 //! Translates the configuration of a ZooKeeper server into settings of this server.
 //!
-//! The translation fails closed: the server must not listen wider, trust more or demand less than
+//! The translation fails closed: the server must not listen wider, trust more or require less than
 //! ZooKeeper would. `sources` collects the keys, each step takes those that it translates, and
-//! `keys` judges the rest.
+//! `keys` checks the rest.
 
 mod argument_file;
 pub mod control;
@@ -40,14 +40,14 @@ use self::steps::{access, admin_server, limits, monitoring, ports, tls};
 use super::properties;
 use crate::settings::Predecessor;
 
-/// What a `zoo.cfg` says.
+/// The contents of a `zoo.cfg`.
 #[derive(Default, Debug)]
 pub struct ZooCfg {
     /// Values by the names of this server's settings.
     pub(in crate::settings) settings: BTreeMap<&'static str, Vec<String>>,
     /// What works differently here, each with the reason.
     pub(crate) notes: Vec<String>,
-    /// The same for the keys that have no effect, and need none.
+    /// Notes on the keys that have no effect, and need none.
     pub(crate) unused_keys: Vec<String>,
     pub(crate) predecessor: Predecessor,
 }
@@ -56,7 +56,7 @@ pub struct ZooCfg {
 /// clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZooServer {
-    /// HOST:PORT at which the leader takes the others.
+    /// HOST:PORT at which the leader accepts the other servers.
     pub(crate) quorum: String,
     pub(crate) is_observer: bool,
 }
@@ -99,7 +99,7 @@ impl ZooCfg {
     }
 
     /// As `read`, for commands that open no port. They lack the server's flags, so only what
-    /// concerns its number and data directory is refused.
+    /// concerns its ID and data directory is refused.
     ///
     /// # Errors
     /// If a file cannot be read, or one of the two is unknown.
@@ -113,7 +113,7 @@ impl ZooCfg {
 
     fn finish(mut draft: Draft, path: &Path) -> anyhow::Result<Self> {
         if !draft.wrong.is_empty() {
-            // An unexpected reading is the likely cause.
+            // The likely cause is that Java reads the file differently than expected.
             draft.wrong.extend(
                 draft
                     .notes

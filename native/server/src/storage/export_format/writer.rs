@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{Checksum, End, FORMAT, Head, Kind, QuotaLine, ZnodeLine};
 
-/// Bytes that are sent at once.
+/// The number of bytes sent at once.
 const PART_BYTES: usize = 256 << 10;
 
 /// The state of one moment, and what a reader may see of it.
@@ -38,8 +38,8 @@ impl Frozen {
         self.machine.read(SessionId(0), &read, &self.ids)
     }
 
-    /// The exported znodes. What the system keeps in its own znodes belongs to this cluster; quotas
-    /// have their own lines.
+    /// The exported znodes. The system znodes are left out because they belong to this cluster, and
+    /// quotas have their own lines.
     fn znodes(&self) -> impl Iterator<Item = (String, Znode<'_>)> {
         let quotas = path::prefix(path::QUOTA);
         let is_own = move |path: &str| path::is_system(path) || path.starts_with(&*quotas);
@@ -89,8 +89,8 @@ impl Frozen {
     }
 }
 
-/// Whether an entry names a user without the password's hash, as clients see it that may not change
-/// the ACL. Whether an entry looks as if its password hash had been left out.
+/// Whether an entry looks as if its password hash had been masked, as it is for clients that may
+/// not change the ACL.
 #[must_use]
 pub fn is_hidden(entry: &Acl) -> bool {
     entry.scheme == "digest" && entry.id.ends_with(":x")
@@ -114,7 +114,7 @@ fn subtree<'a>(tree: &'a Tree, root: &str) -> impl Iterator<Item = Znode<'a>> + 
     tree.get(root).into_iter().chain(below)
 }
 
-/// Lines on their way to the reader.
+/// A buffer of lines that are yet to be sent.
 struct Lines<S> {
     part: Vec<u8>,
     sum: Checksum,

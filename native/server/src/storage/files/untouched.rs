@@ -9,7 +9,7 @@ use super::{File, Files};
 #[derive(Clone)]
 pub(crate) struct Untouched(pub(crate) PathBuf);
 
-/// A file that is open for reading; `None` for one that was only said to be created.
+/// A file that is open for reading; `None` if its creation was only pretended.
 pub(crate) struct UntouchedFile(Option<fs::File>);
 
 impl Files for Untouched {

@@ -1,4 +1,4 @@
-//! The bytes of a snapshot file. A backup is such a file too.
+//! The format of a snapshot file. A backup is such a file too.
 //!
 //! ```text
 //! file  = "OTTERSN" | version | piece (`snapshot?` of `wal`) | piece (part) ... | piece (count 4)
@@ -33,16 +33,16 @@ const READ_AHEAD: usize = 8;
 /// Why a file cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SnapshotDamage {
-    /// It is no snapshot.
+    /// The file is not a snapshot.
     Foreign,
     /// It has another version of the format.
     Version(char),
-    /// What begins at this offset is damaged or missing.
+    /// The data from this offset on is damaged or missing.
     Damaged(usize),
 }
 
 impl SnapshotDamage {
-    /// The flaw behind an error of a [`Reader`], unless reading itself has failed.
+    /// The damage behind an error of a [`Reader`], unless reading itself has failed.
     pub fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }

@@ -1,6 +1,7 @@
-//! Tells freed segments from the log without reading them, so that damage there costs nothing.
+//! Distinguishes freed segments from live ones without reading them, so that damage in them is
+//! harmless.
 //!
-//! The newest segment says from which index on entries are needed. The log begins with the last
+//! The newest segment names the first index that is still needed. The log begins with the last
 //! segment that was opened before that entry was written.
 
 use bytes::Bytes;
@@ -13,7 +14,8 @@ use crate::storage::files::{File, Files};
 /// More than an opening needs, with the members that it lists.
 const OPENING_BYTES: usize = 64 << 10;
 
-/// How many of these segments, from the oldest on, are freed. In doubt, a segment is not.
+/// How many of these segments, from the oldest on, are freed. In case of doubt, a segment counts as
+/// live.
 pub(super) fn count<F: Files>(
     files: &F,
     generations: &[u64],

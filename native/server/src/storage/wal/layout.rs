@@ -171,7 +171,7 @@ pub(super) fn claims_generation(bytes: &[u8], generation: u64) -> bool {
     HEADER <= bytes.len() && u64_at(bytes, 8) == generation
 }
 
-/// Checksum of a group. The salt prevents that a client's data is taken for a group.
+/// Checksum of a group. The salt prevents a client's data from being mistaken for a group.
 pub(super) fn checksum(salt: u64, bytes: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&salt.to_le_bytes()), bytes)
 }
@@ -263,7 +263,7 @@ pub(crate) fn put_meta(out: &mut Vec<u8>, meta: Option<&SnapshotMeta>) {
     out.extend_from_slice(&configuration);
 }
 
-/// The records of a group. `None` stands for an invalid record and ends the iteration.
+/// The records of a group. `None` marks an invalid record and ends the iteration.
 pub(super) fn read_records(bytes: &Bytes) -> impl Iterator<Item = Option<Record>> + '_ {
     let mut reader = Reader(bytes);
     core::iter::from_fn(move || {

@@ -1,4 +1,4 @@
-//! The mark: a small file beside the segments that says how far the log was synced. The segments
+//! The mark: a small file beside the segments that records how far the log was synced. The segments
 //! alone cannot show that their end is gone, because every prefix of a log is a valid log.
 //!
 //! ```text
@@ -56,7 +56,7 @@ fn decode(bytes: &[u8], salt: u64) -> Option<LogPosition> {
 pub(super) struct Mark<F: Files> {
     files: F,
     salt: u64,
-    /// Opened by the first write that can.
+    /// Opened by the first write that succeeds in doing so.
     file: Option<F::File>,
     /// Whether this process created the file, so that its name may not be durable.
     is_new: bool,

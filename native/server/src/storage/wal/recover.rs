@@ -1,5 +1,5 @@
-//! Recovery of the log when a server starts: replays the segments, tells a torn tail from damage,
-//! overwrites the tail, and writes again what may be in memory only.
+//! Recovery of the log when a server starts: replays the segments, distinguishes a torn tail from
+//! damage, overwrites the tail, and writes again what may be in memory only.
 
 use core::fmt;
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ use crate::storage::identity::start_anew;
 pub enum WalError {
     /// The operating system reports an error.
     Io(io::Error),
-    /// Synced data is missing or unreadable. The text says where and why.
+    /// Synced data is missing or unreadable. The message says where and why.
     Damaged(String),
 }
 
@@ -180,7 +180,7 @@ fn read_segments<F: Files>(
     for &generation in generations {
         let segment = load(files, generation)?;
         let length = segment.bytes.len() as u64;
-        // A segment gets its name when it has its whole length on the disk.
+        // A segment gets its name only once its whole length is on disk.
         if length < segment_bytes {
             return Err(WalError::Damaged(format!(
                 "segment {} is shorter than its original size: {length} of {segment_bytes} bytes",
@@ -257,7 +257,7 @@ impl<F: File> Segments<F> {
         Err(WalError::Damaged(what))
     }
 
-    /// Puts zeroes in place of the torn tail, in memory only, and returns whether there was one.
+    /// Zeroes the torn tail, in memory only, and returns whether there was one.
     fn cut_tail(&mut self, survivors: &[Survivors]) -> bool {
         let mut torn = false;
         for ((segment, from), survivors) in self.after_end().zip(survivors) {
@@ -324,7 +324,7 @@ fn load<F: Files>(files: &F, generation: u64) -> Result<Segment<F::File>, WalErr
     })
 }
 
-/// Groups that a segment holds after its first unreadable one, which lies at `from`.
+/// Groups that a segment holds after its first unreadable one, which is at `from`.
 struct Survivors {
     /// The highest synced position that one of the groups names.
     synced: LogPosition,
@@ -366,9 +366,9 @@ fn survivors<F>(segment: &Segment<F>, from: u64, salt: u64) -> Survivors {
     found
 }
 
-/// Puts zeroes in place of the torn tail after `from` and returns whether there was one. Otherwise
-/// a group of the tail could be taken for a part of the log after later writes. Data of an older
-/// generation is not a tail.
+/// Zeroes the torn tail after `from` and returns whether there was one. Otherwise a group of the
+/// tail could be mistaken for a part of the log after later writes. Data of an older generation is
+/// not a tail.
 fn cut<F>(segment: &mut Segment<F>, from: u64, survivors: &Survivors) -> bool {
     let rest = usize::try_from(from)
         .ok()

@@ -37,7 +37,7 @@ impl Remains {
             let mut bytes = read_around_errors(&folder.join(segment_name(generation)))?;
             this.read_segment(&mut bytes, salt, generation);
         }
-        // Only a clean stop syncs the mark, and only a later entry shows what a gap has taken.
+        // Only a clean stop syncs the mark, and only a later entry shows what was lost in a gap.
         let reaches_mark = mark::read(&files, salt).is_some_and(|mark| this.end >= mark);
         this.has_its_end = reaches_mark && this.is_sealed && !this.follows_gap;
         Ok(this)

@@ -6,7 +6,7 @@ use std::io;
 use super::with_room;
 use crate::storage::files::{File, Files};
 
-/// Limit on freed segments that are kept for reuse.
+/// The maximum number of freed segments that are kept for reuse.
 pub(super) const FREE_SEGMENTS: usize = 8;
 
 /// Name of a segment file while it is filled with zeroes.
@@ -34,7 +34,7 @@ pub(super) fn length_of<F: Files>(files: &F, generation: u64) -> io::Result<u64>
     }
 }
 
-/// The work of preparing the next segment. It can run on another thread, and goes on where it
+/// The work of preparing the next segment. It can run on another thread, and resumes where it
 /// failed.
 pub(super) struct Preparation<F> {
     files: F,

@@ -1,4 +1,4 @@
-//! The commands that describe the ensemble. Members use one address for everything, so it stands
+//! The commands that describe the ensemble. Members use one address for everything, so it is shown
 //! for both of ZooKeeper's.
 
 use std::fs;
@@ -18,7 +18,7 @@ fn is_standalone(view: View<'_>) -> bool {
     view.configuration().members().len() == 1
 }
 
-/// The address for clients, without what the configuration notes before it.
+/// The address for clients, without the prefix that the configuration stores before it.
 fn client_address(member: &Member) -> &str {
     let mark = configuration::named("");
     let marked = member.clients.rsplit_once(mark.trim_start_matches('0'));

@@ -1,4 +1,4 @@
-//! What the four-letter words say, as the AdminServer's JSON.
+//! The output of the four-letter words, in the AdminServer's JSON format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;

@@ -1,4 +1,4 @@
-//! Metrics of what someone must look after: certificates, backups, mirrors, memory and damage.
+//! Metrics that need an operator's attention: certificates, backups, mirrors, memory and damage.
 
 use core::time::Duration;
 use std::time::SystemTime;

@@ -1,5 +1,5 @@
-//! Metrics under the names that ZooKeeper gives them, so that dashboards and alerts made for it go
-//! on working. Times are in milliseconds, as there.
+//! Metrics under the names that ZooKeeper gives them, so that dashboards and alerts made for it
+//! keep working. Times are in milliseconds, as in ZooKeeper.
 
 use super::Metrics;
 use crate::api::zookeeper::Monitor;
@@ -8,7 +8,7 @@ use crate::telemetry::zookeeper_metrics::{counters, summaries};
 
 const HELP: &str = "Equivalent to the ZooKeeper metric of the same name.";
 
-/// The part of requests below which a quantile lies, as Prometheus writes it.
+/// The quantiles, each with its Prometheus label.
 const QUANTILES: [(f64, &str); 3] = [(0.5, "0.5"), (0.9, "0.9"), (0.99, "0.99")];
 
 pub(super) fn put(monitor: &Monitor, metrics: &mut Metrics) {
@@ -16,7 +16,7 @@ pub(super) fn put(monitor: &Monitor, metrics: &mut Metrics) {
     for (key, value) in monitor.values() {
         let follows = counters.iter().any(|(name, _)| *name == key)
             || summaries.iter().any(|summary| key.ends_with(summary.name));
-        // A version and a state are no numbers.
+        // A version and a state are not numbers.
         if !follows && value.parse::<f64>().is_ok() {
             metrics.head_of("gauge", &key, HELP);
             metrics.sample_of(&key, "", value);

@@ -1,9 +1,8 @@
-//! `POST /api/v1/backup` answers with the whole replicated state of one moment: a file for
+//! `POST /api/v1/backup` returns the whole replicated state of one moment: a file for
 //! `otterkeeper restore`.
 //!
-//! It holds everything, also what access control lists hide and the secret behind session
-//! passwords. The request changes nothing, but it is a POST for the same reason as that of an
-//! export.
+//! It holds everything, including what ACLs hide and the key of the session passwords. The request
+//! changes nothing, but it is a POST for the same reason as that of an export.
 
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
@@ -26,7 +25,7 @@ use crate::telemetry::damage::Damage;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::api::http) struct BackupQuery {
-    /// Whether to take what this server has, even if that may be old because there is no leader.
+    /// Whether to accept this server's state even if it may be stale because there is no leader.
     #[serde(default, deserialize_with = "flag")]
     old: bool,
 }

@@ -1,6 +1,6 @@
 //! `/api/v1/sessions`, `/api/v1/watches` and `/api/v1/top`: the clients of the whole cluster, what
-//! they watch, and which are the busiest. They show paths and addresses, so the access table keeps
-//! them from strangers.
+//! they watch, and which are the busiest. They show paths and addresses, so the access table
+//! restricts them.
 
 use core::net::{IpAddr, SocketAddr};
 use core::time::Duration;
@@ -26,7 +26,7 @@ use crate::api::http::site::{SiteHandle, may_read, on_node, while_caller_waits};
 /// How long the cluster may take to commit the end of a session.
 const END_LIMIT: Duration = Duration::from_secs(10);
 
-/// Limit on the searches at the same time.
+/// Limits the number of concurrent searches.
 static SEARCHES: Semaphore = Semaphore::const_new(8);
 
 /// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2&plain`.
@@ -141,7 +141,7 @@ pub(in crate::api::http) async fn top(
     found.await.map(Json)
 }
 
-/// Checks the name that a browser uses, and takes a place among the searches.
+/// Checks the host name that a browser uses, and acquires a search permit.
 pub(super) async fn admit(
     site: &SiteHandle,
     headers: &HeaderMap,
@@ -162,7 +162,7 @@ fn checked(limit: usize, longest: usize) -> Result<usize, Refusal> {
     Err(Refusal::bad_request(why))
 }
 
-/// The number of a session, as this API writes it or as logs do.
+/// Parses a session ID in this API's format or in that of the logs.
 fn session_of(text: Option<String>) -> Result<Option<u64>, Refusal> {
     let Some(text) = text else { return Ok(None) };
     let why = || format!("{text:?} is not a session ID, such as 3 or 0x3");

@@ -1,4 +1,4 @@
-//! `/api/v1/cluster` shows the whole cluster: once as JSON, or again and again to viewers that take
+//! `/api/v1/cluster` shows the whole cluster: once as JSON, or as a stream to viewers that accept
 //! server-sent events, as a browser's `EventSource` does.
 
 use core::convert::Infallible;
@@ -27,14 +27,14 @@ use crate::api::http::site::{SiteHandle, on_node, stopping};
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 
-/// Limit on the viewers at the same time.
+/// The maximum number of concurrent viewers.
 const VIEWERS: usize = 100;
-/// States that wait for a viewer to read them.
+/// How many unread states may be queued for a viewer.
 const UNREAD: usize = 8;
-/// A viewer that takes nothing for this time is dropped.
+/// A viewer that reads nothing for this time is dropped.
 const UNREAD_LIMIT: Duration = Duration::from_secs(10);
 
-/// The way to the survey of the cluster, for all requests together.
+/// The handle through which all requests reach the cluster survey.
 #[derive(Clone)]
 pub(in crate::api::http) struct Stage {
     requests: mpsc::Sender<SurveyRequest>,
@@ -113,7 +113,7 @@ pub(in crate::api::http) async fn disconnect(
     done.await.map(Json)
 }
 
-/// A state at once, and then two a second until the viewer goes.
+/// Sends a state at once, and then two per second until the viewer disconnects.
 async fn follow(stage: Stage, arrival: &Arrival) -> Result<Response, Refusal> {
     if !arrival.may_stay {
         turned_away(&arrival.address.to_string());

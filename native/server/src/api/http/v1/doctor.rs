@@ -66,7 +66,7 @@ fn reply(findings: Vec<diagnosis::Finding>) -> Json<Diagnosis> {
     Json(Diagnosis { findings })
 }
 
-/// The statuses of all members, and of this server if it is none.
+/// The statuses of all members, and of this server if it is not a member.
 fn answers(own: &Status, cluster: &Cluster) -> Answers {
     let mut answers = Answers::new();
     let mut address = THIS_SERVER;

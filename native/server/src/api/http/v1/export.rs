@@ -1,8 +1,8 @@
-//! `POST /api/v1/export?path=/app` answers with a subtree as of one moment: the lines of a file
-//! that `otterkeeper import` reads.
+//! `POST /api/v1/export?path=/app` returns a subtree as of one moment: the lines of a file that
+//! `otterkeeper import` reads.
 //!
 //! A clone of the replicated state shares its memory and never changes, so a thread of its own
-//! writes the lines while the node goes on. The request changes nothing, but it is a POST: a
+//! writes the lines while the node keeps running. The request changes nothing, but it is a POST: a
 //! browser then names the page that sent it, and pages of other sites are refused.
 
 use axum::extract::{Extension, State};
@@ -45,7 +45,7 @@ pub(in crate::api::http) async fn export(
     Ok((kind, body).into_response())
 }
 
-/// Takes the present state, if this client may have it.
+/// Takes a copy-on-write view of the current state, if this client may read it.
 async fn freeze(
     site: SiteHandle,
     arrival: &Arrival,

@@ -1,4 +1,4 @@
-//! `/api/v1/figures`: the last hour of a member in numbers, for plots.
+//! `/api/v1/figures`: a member's metrics of the last hour, for charts.
 
 use axum::Json;
 use axum::extract::State;

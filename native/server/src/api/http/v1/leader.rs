@@ -47,8 +47,8 @@ pub(in crate::api::http) async fn transfer(
         if !headers.contains_key(header::ORIGIN) {
             return Ok(elsewhere);
         }
-        // A browser lets no page follow a redirection to another server, so this server asks the
-        // leader itself.
+        // A browser does not let a page follow a redirect to another server, so this server asks
+        // the leader itself.
         on_node(&state.0, async move |site, node| {
             let leader = node.with_view(|view| Ok(leader(&view)?.id))?;
             let done = cluster_report::transfer(&site.peers, leader, id).await;
@@ -98,7 +98,7 @@ pub(in crate::api::http) async fn raise_level(
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Sends the client to the leader, if this member is not that itself.
+/// Redirects the client to the leader, unless this member is the leader.
 async fn elsewhere(
     site: &SiteHandle,
     arrival: &Arrival,

@@ -30,8 +30,7 @@ use crate::driver::NodeHandle;
 use crate::membership;
 use crate::os::address::host_port_of;
 
-/// Time for which a change is tried again if it meets another entry that leaves the roles as they
-/// are.
+/// How long a change is retried if it conflicts with another entry that leaves the roles unchanged.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 const RETRY_EVERY: Duration = Duration::from_millis(50);
 /// A request stops waiting for a change after this many seconds without progress.
@@ -173,8 +172,7 @@ pub(in crate::api::http) async fn promote(
     show(state, Path(id)).await
 }
 
-/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a
-/// member.
+/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the ID of a member.
 pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
@@ -189,7 +187,7 @@ pub(in crate::api::http) async fn replace(
     show(state, Path(id)).await
 }
 
-/// `POST /api/v1/members/4/cancel` drops what is left of a member's pending change.
+/// `POST /api/v1/members/4/cancel` cancels the rest of a member's pending change.
 pub(in crate::api::http) async fn cancel(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
@@ -303,8 +301,8 @@ async fn remove_member(
     changed.map_err(Refusal::of_change)
 }
 
-/// Makes a change. It fails if another one comes first, which the operator has not seen; but it is
-/// tried again after the entry with which a cluster begins, and after changes of addresses.
+/// Makes a change. It fails if another change, which the operator has not seen, comes first. It is
+/// retried if that was only the cluster's initial entry or an address change.
 async fn change(
     site: &Site,
     node: &NodeHandle,
@@ -390,7 +388,7 @@ async fn outcome(node: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<
     }
 }
 
-/// The members and their roles, after the change that is under way.
+/// The members and their roles, after the change that is in progress.
 fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
     let members = view.machine().members();
     let settled = settled_members(*view);

@@ -1,11 +1,11 @@
-//! `GET /api/v1/flight` answers with what this server's flight recorder has. With `?data` the file
-//! has the snapshot on the disk and the committed entries after it too, so that the page can apply
-//! them again. With `?member` it fetches the recording of another member, which a browser cannot
-//! ask itself.
+//! `GET /api/v1/flight` returns the contents of this server's flight recorder. With `?data` the
+//! file has the snapshot on the disk and the committed entries after it too, so that the page can
+//! apply them again. With `?member` it fetches the recording of another member, which a browser
+//! cannot ask itself.
 //!
 //! The recording itself shows no data of clients, but which members there are and what each did
-//! when, so it is for administrators. With data it shows what a backup shows, and has the same
-//! demands.
+//! when, so it is for administrators. With data it shows what a backup shows, and needs the same
+//! permission.
 
 use std::path::PathBuf;
 
@@ -34,7 +34,7 @@ use crate::storage::snapshots::{self, FileReader};
 /// Entries in one piece.
 const ENTRIES: usize = 1_000;
 
-/// How often a snapshot is looked for that another one replaces meanwhile.
+/// How often to retry opening the snapshot if a newer one replaces it meanwhile.
 const ATTEMPTS: usize = 3;
 
 const KIND: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/octet-stream")];
@@ -174,7 +174,7 @@ fn write(
     pieces.iter().try_for_each(send)?;
     if let Some(mut parts) = image {
         send(&Piece::Snapshot(parts.meta.clone()))?;
-        // Without its end, no reader accepts the recording.
+        // Without its end marker, no reader accepts the recording.
         parts.try_for_each(|part| send(&Piece::Part(part.map_err(|_| Gone)?)))?;
     }
     let mut entries = entries.peekable();

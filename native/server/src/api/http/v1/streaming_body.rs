@@ -1,5 +1,5 @@
-//! Long answers that a thread makes while the client takes them, so that the node goes on
-//! meanwhile.
+//! Long responses that another thread produces as the client reads them, so that the node keeps
+//! running meanwhile.
 
 use core::time::Duration;
 
@@ -15,17 +15,18 @@ use crate::api::http::refusal::Refusal;
 use crate::maintenance::memory::TreeCopy;
 use crate::os::lower_priority;
 
-/// Such answers at the same time. Each may keep a copy of everything that changes meanwhile.
+/// Limits the number of concurrent streaming responses. Each may keep a copy of everything that
+/// changes meanwhile.
 static SLOTS: Semaphore = Semaphore::const_new(3);
-/// Each kind gets fewer, so that clients' exports never prevent a backup.
+/// Each kind has a lower limit, so that clients' exports never prevent a backup.
 static EXPORTS: Semaphore = Semaphore::const_new(2);
 static OTHERS: Semaphore = Semaphore::const_new(2);
-/// Parts that wait to be sent.
+/// How many parts may be queued for sending.
 const PARTS: usize = 4;
-/// An answer whose client takes nothing for this time ends.
+/// A response is aborted if its client reads nothing for this long.
 const STALL_LIMIT: Duration = Duration::from_secs(60);
 
-/// The client takes nothing more.
+/// The client has stopped reading.
 pub(in crate::api::http) struct Gone;
 
 /// Parts on their way to the client.
@@ -34,7 +35,7 @@ pub(in crate::api::http) struct Outflow {
     runtime: Handle,
 }
 
-/// The right to make one answer.
+/// A permit for one streaming response.
 pub(in crate::api::http) struct Slot {
     _permits: [SemaphorePermit<'static>; 2],
     _copy: TreeCopy,
@@ -64,8 +65,8 @@ impl Slot {
         })
     }
 
-    /// An answer that `write` makes, in a thread of its own. If that fails, the response is
-    /// aborted, so that no client takes a part for the whole.
+    /// A response that `write` produces on its own thread. If that fails, the response is aborted,
+    /// so that no client mistakes a part for the whole.
     pub(in crate::api::http) fn answer(
         self,
         write: impl FnOnce(Outflow) -> Result<(), Gone> + Send + 'static,
@@ -73,7 +74,7 @@ impl Slot {
         let (parts, mut received) = channel(PARTS);
         let (complete, completed) = oneshot::channel();
         let runtime = Handle::current();
-        // Not a task of the runtime, whose end would wait for it.
+        // A plain thread, because the runtime would wait for a task when it shuts down.
         std::thread::spawn(move || {
             lower_priority();
             if write(Outflow { parts, runtime }).is_ok() {

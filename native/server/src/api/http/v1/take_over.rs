@@ -11,7 +11,7 @@ use crate::api::http::site::{SiteHandle, on_node};
 use crate::api::memory;
 use crate::driver::budget;
 
-/// `POST /api/v1/take-over` requests the take-over, and says how far it is.
+/// `POST /api/v1/take-over` requests the take-over, and reports its progress.
 pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     Params(query): Params<TakeOverQuery>,

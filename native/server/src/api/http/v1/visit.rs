@@ -40,7 +40,7 @@ pub(in crate::api::http) struct Visit {
     has_session: bool,
     heard: mpsc::UnboundedReceiver<Heard>,
     resumed: Rc<Notify>,
-    /// Makes a server that stops wait for the outcome.
+    /// Makes a stopping server wait for the outcome.
     _served: Served,
 }
 
@@ -239,7 +239,7 @@ impl Visit {
         })
     }
 
-    /// The reply, or a refusal that names the limit that the request has met.
+    /// The reply, or a refusal that names the limit that the request has hit.
     fn explained(&self, reply: Reply, cause: Option<RefusalCause>) -> Result<Reply, Refusal> {
         if let Err(error @ Error::SessionClosedRequireSaslAuth) = reply.result {
             return Err(Refusal::of(error, ""));

@@ -39,7 +39,7 @@ fn duration(name: &str, text: &str, longest: Duration) -> Result<Duration, Refus
     })
 }
 
-/// A successful reply in the words of the WebSocket, with the path.
+/// A successful reply in the WebSocket API's format, with the path.
 fn in_json(path: &str, zxid: Index, answer: Answer) -> Response {
     let headers = [
         (header::CONTENT_TYPE, "application/json".to_owned()),

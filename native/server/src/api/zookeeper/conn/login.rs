@@ -23,7 +23,7 @@ use crate::telemetry::incidents::{Incident, note};
 
 type Check = Pin<Box<dyn Future<Output = Result<kerberos::Step, kerberos::Failure>>>>;
 
-/// How far the one SASL login of a connection has come.
+/// The state of a connection's single SASL login.
 pub(super) enum Sasl {
     Digest(Conversation),
     /// A Kerberos client must send its next token.
@@ -41,7 +41,7 @@ impl Sasl {
     }
 }
 
-/// An unpredictable text for one SASL conversation; `None` if the system has no entropy.
+/// A random nonce for one SASL conversation; `None` if the system has no entropy.
 fn nonce() -> Option<String> {
     Some(RandomId::draw().ok()?.to_string())
 }

@@ -42,7 +42,7 @@ pub(in crate::api::zookeeper) struct Outbox {
     established: SystemTime,
     /// Xid and operation of the last request that was answered.
     last: Option<(i32, i32)>,
-    /// When the socket took the last packets.
+    /// When the last packets were written to the socket.
     pub(super) written: Option<SystemTime>,
     pub(super) latency: Latency,
     /// The counts of received and sent packets at the last `crst`.
@@ -51,7 +51,7 @@ pub(in crate::api::zookeeper) struct Outbox {
     pub(super) asleep: Option<Waker>,
 }
 
-/// How far a connection has come in its life.
+/// The phase of a connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
     /// The session is not open yet.
@@ -60,7 +60,7 @@ pub(super) enum Phase {
     /// The client has sent a packet after whose reply the connection is closed: nothing more is
     /// read.
     Parting,
-    /// Nothing more is sent: once the socket has taken everything, the connection is closed.
+    /// Nothing more is sent: once the socket has accepted everything, the connection is closed.
     Closing,
 }
 
@@ -125,8 +125,8 @@ impl Outbox {
         self.answered(before);
     }
 
-    /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to
-    /// write it.
+    /// Counts the reply that starts at this offset in the buffer, and wakes the connection's task
+    /// to write it.
     fn answered(&mut self, from: usize) {
         // The reply to the handshake has no header.
         if self.hides_zxids && self.sent > 0 {
@@ -158,7 +158,7 @@ impl Outbox {
                 self.hides_zxids &= read_only;
                 self.session = (session.0, timeout_ms);
             }
-            // A client that asked for a new session would take the zeroes for one.
+            // A client that asked for a new session would mistake the zeroes for one.
             Ok(Response::Expired) if resumes => {
                 encode::expired(&mut self.buffer.bytes, long);
                 self.phase = Phase::Closing;

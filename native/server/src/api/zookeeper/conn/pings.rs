@@ -12,7 +12,7 @@ use super::{Connection, End, READ_BYTES, Stage};
 use crate::api::zookeeper::decode::op;
 use crate::api::zookeeper::encode::Tag;
 
-/// Pings have this xid of their own, so clients accept a pong before the replies to earlier
+/// Pings have this fixed xid, so clients accept a ping reply before the replies to earlier
 /// requests.
 const PING_XID: i32 = -2;
 const PING: [[u8; 4]; 3] = [

@@ -16,7 +16,7 @@ use crate::api::transfer::Sender;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::telemetry::incidents::Incident;
 
-/// An out-buffer that grew beyond this leaves its connection once it is empty.
+/// An out-buffer that has grown beyond this size is taken from its connection once it is empty.
 const KEPT_BYTES: usize = 16 << 10;
 /// The server keeps one such buffer of at most this size, and lends it to the connection that reads
 /// next.
@@ -27,7 +27,7 @@ impl Connection {
         Socket(self.stream.as_raw_fd())
     }
 
-    /// Writes the out-buffer, as far as the socket takes it and the session's lease permits.
+    /// Writes the out-buffer, as far as the socket accepts it and the session's lease permits.
     pub(super) fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         let sender = Sender {
             node: &self.server.node,
@@ -139,14 +139,14 @@ impl Connection {
     }
 }
 
-/// Ends a connection that has no session.
+/// Closes a connection that has no session.
 pub(in crate::api::zookeeper) async fn linger(stream: impl AsyncRead + AsyncWrite + Unpin) {
     // An error means that the connection has ended already.
     let _ = timeout(CLOSING_LIMIT, drain(stream)).await;
 }
 
 /// Closes our direction and waits for the client to close its own: closing both while the client's
-/// bytes lie unread would reset the connection, and the last reply could be lost.
+/// bytes are unread would reset the connection, and the last reply could be lost.
 async fn drain(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
     stream.shutdown().await?;
     let mut unread = [0; 1_024];

@@ -117,7 +117,7 @@ pub struct Conf {
     pub session_max_ms: u64,
     /// Limit on client connections. `conf` shows the limit for one address if that is lower.
     pub connections: u32,
-    /// Number of this member.
+    /// ID of this member.
     pub id: u64,
     /// Time between two heartbeats in milliseconds.
     pub heartbeat_ms: u64,

@@ -26,7 +26,7 @@ pub(super) fn conf(text: &mut String, facts: &Facts, backlog: Option<i32>) -> fm
     writeln!(text, "dataDirSize={snapshots}")?;
     writeln!(text, "dataLogDir={data}")?;
     writeln!(text, "dataLogSize={log}")?;
-    // ZooKeeper's shortest session timeout is two ticks, and tools reckon with that.
+    // ZooKeeper's shortest session timeout is two ticks, and tools rely on that.
     writeln!(text, "tickTime={}", session_min_ms / 2)?;
     writeln!(text, "maxClientCnxns={connections}")?;
     writeln!(text, "minSessionTimeout={session_min_ms}")?;

@@ -76,7 +76,8 @@ fn shared_rights(lists: &str, class: &str) -> &'static str {
     }
 }
 
-/// `setfacl` widens the mask of an ACL, so no entry may owe the lack of these rights to the mask.
+/// `setfacl` widens the mask of an ACL, so fail if only the mask withholds these rights from some
+/// entry.
 fn check_masks(lists: &str, rights: &str, path: &Path) -> anyhow::Result<()> {
     for (entry, effective) in lists
         .lines()

@@ -20,7 +20,7 @@ const EARLIER_SAMPLES: [&str; 4] = [
     "7cb2d7e5e30d7b6cf43480ae7cf2ca24df9d6d0d975243f1ac7d675b4fada7b0",
     "1456c89dfa1bc5f003b765fab32fc36e2d08edd817ed280f77bb859a0a342542",
 ];
-/// What shows ZooKeeper on a machine where it has no unit.
+/// The files that reveal ZooKeeper on a machine where it has no unit.
 const ZOOKEEPERS_FILES: [&str; 4] = [
     "etc/zookeeper/conf/zoo.cfg",
     "etc/zookeeper/zoo.cfg",

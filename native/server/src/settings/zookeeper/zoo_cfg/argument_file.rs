@@ -3,7 +3,7 @@
 /// The arguments in a file.
 pub(super) fn parse(text: &str) -> Vec<String> {
     let mut arguments = Vec::new();
-    // A comment discards the unquoted letters before it, so they are collected apart.
+    // A comment discards the unquoted letters before it, so they are collected separately.
     let (mut argument, mut unquoted) = (String::new(), String::new());
     let mut quote = None;
     let mut letters = text.chars().peekable();

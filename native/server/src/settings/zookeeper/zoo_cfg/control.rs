@@ -22,8 +22,8 @@ impl ScriptVariables {
         for name in SCRIPTS {
             let path = folder.join(name);
             if let Some(script) = latin1::read_if_present(&path)? {
-                // The server judges the script. Here, the pid file of a running one must still be
-                // found.
+                // The server reports errors in the script. Here, the PID file of a running server
+                // must still be found.
                 let (file, before) = (path.display().to_string(), shell.clone());
                 if shell.follow(&script, &file).is_err() {
                     shell = before;

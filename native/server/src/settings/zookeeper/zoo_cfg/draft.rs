@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::settings::Predecessor;
 
-/// What counts besides ZooKeeper's files.
+/// The inputs other than ZooKeeper's files.
 pub struct Surroundings<'a> {
     /// The variables of the environment.
     pub variables: BTreeMap<String, String>,
@@ -77,7 +77,7 @@ impl<'a> Draft<'a> {
         self.around.ignored.iter().any(|ignored| ignored == key)
     }
 
-    /// Adds an entry in place of an earlier one with its key.
+    /// Adds an entry, replacing an earlier one with the same key.
     pub(super) fn add(&mut self, entry: Entry) {
         if self.is_ignored(&entry.key) {
             let Entry { key, origin, .. } = entry;
@@ -100,10 +100,10 @@ impl<'a> Draft<'a> {
         taken.map(|(_, entry)| entry).collect()
     }
 
-    /// Takes a boolean.
+    /// Removes a key, and parses it as a boolean.
     fn take_truth(&mut self, key: &str) -> Option<(bool, Entry)> {
         let entry = self.take(key)?;
-        // Java takes `yes` for false. Only the images' scripts understand it.
+        // Java reads `yes` as false. Only the images' scripts understand it.
         let is_java = entry.value.to_lowercase().parse::<bool>().is_ok();
         let is_lenient = self.predecessor.is_inherited
             || entry.origin.starts_with("ZOO_") && !entry.origin.starts_with("ZOO_CFG_");
@@ -113,19 +113,19 @@ impl<'a> Draft<'a> {
         Some((entry.truth()?, entry))
     }
 
-    /// Takes a boolean that is off by default, and returns its entry if it is on.
+    /// Removes a boolean key that is off by default, and returns its entry if it is on.
     pub(super) fn take_on(&mut self, key: &str) -> Option<Entry> {
         let (is_on, entry) = self.take_truth(key)?;
         is_on.then_some(entry)
     }
 
-    /// Takes a boolean that is on by default, and returns its entry if it is off.
+    /// Removes a boolean key that is on by default, and returns its entry if it is off.
     pub(super) fn take_off(&mut self, key: &str) -> Option<Entry> {
         let (is_on, entry) = self.take_truth(key)?;
         (!is_on).then_some(entry)
     }
 
-    /// Takes a decimal or hexadecimal number.
+    /// Removes a key, and parses it as a decimal or hexadecimal number.
     pub(super) fn take_number(&mut self, key: &str) -> Option<(i64, Entry)> {
         let entry = self.take(key)?;
         let text = entry.value.to_lowercase();
@@ -139,7 +139,7 @@ impl<'a> Draft<'a> {
         Some((number.ok()?, entry))
     }
 
-    /// Takes the keys of a feature that is turned off.
+    /// Removes the keys of a feature that is turned off.
     pub(super) fn drop_unused(&mut self, why: &str, is_meant: impl Fn(&str) -> bool) {
         for entry in self.take_all(is_meant) {
             self.unused(&entry, why);
@@ -187,7 +187,7 @@ impl<'a> Draft<'a> {
         self.unused_keys.push(note);
     }
 
-    /// Adds to what will differ after the swap.
+    /// Records a difference that the swap will make.
     pub(super) fn differs(&mut self, text: impl Display) {
         self.predecessor.differences.push(text.to_string());
     }

@@ -45,12 +45,12 @@ const BITNAMI: [(&str, &str); 22] = [
     ("ZOO_TLS_QUORUM_ENABLE", "sslQuorum"),
     ("ZOO_TLS_CLIENT_AUTH", "ssl.clientAuth"),
     ("ZOO_TLS_QUORUM_CLIENT_AUTH", "ssl.quorum.clientAuth"),
-    // The rest need more than another name.
+    // The rest need more than renaming.
     ("ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_CLIENT_ENABLE"),
     ("ZOO_TLS_PORT_NUMBER", "ZOO_TLS_PORT_NUMBER"),
     ("ZOO_ENABLE_AUTH", "ZOO_ENABLE_AUTH"),
 ];
-/// Variables that hold this server's number if there is no `myid`.
+/// Variables that hold this server's ID if there is no `myid`.
 pub(super) const OWN_ID: [&str; 2] = ["ZOO_MY_ID", "ZOO_SERVER_ID"];
 
 /// Where the two images keep data.
@@ -65,7 +65,7 @@ pub(super) fn is_configured(draft: &Draft) -> bool {
     names.any(|name| draft.variable(name).is_some())
 }
 
-/// Adds the keys that the image would write. A variable that neither image has is judged as an
+/// Adds the keys that the image would write. A variable that neither image has is treated as an
 /// unknown key.
 pub(super) fn add_variables(draft: &mut Draft) -> anyhow::Result<()> {
     let mut variables = read_variables(draft)?;

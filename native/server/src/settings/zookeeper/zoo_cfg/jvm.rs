@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::draft::{Draft, Entry};
 use super::shell::UNKNOWN;
 
-/// How the properties begin that concern ZooKeeper without having its prefix.
+/// The prefixes of the properties that concern ZooKeeper although they lack its own prefix.
 const UNPREFIXED: [&str; 8] = [
     "java.net.preferIPv4Stack",
     "jute.",
@@ -16,8 +16,8 @@ const UNPREFIXED: [&str; 8] = [
     "sun.security.jgss.",
     "com.sun.net.ssl.checkRevocation",
 ];
-/// How the keys begin that ZooKeeper reads from its file only. As properties they must not open or
-/// permit anything.
+/// The prefixes of the keys that ZooKeeper reads from its file only. As properties they must not
+/// open or permit anything.
 const FILE_ONLY: [&str; 16] = [
     "dataDir",
     "dataLogDir",

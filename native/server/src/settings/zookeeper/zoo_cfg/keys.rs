@@ -1,5 +1,5 @@
 //! Every key that the server of ZooKeeper 3.9 reads from `zoo.cfg` or from a system property, and
-//! what becomes of it.
+//! how it is handled.
 
 use self::Verdict::{Differs, Harmless, Refused, Translated};
 use self::When::{Always, NotGiven, Off, On, Unless};
@@ -27,8 +27,7 @@ enum When {
     NotGiven(&'static str),
 }
 
-/// Keys with blanks between them, and their verdict. The first match counts, and a star stands for
-/// any ending.
+/// Space-separated keys, and their verdict. The first match counts, and a star matches any suffix.
 const KEYS: &[(&str, Verdict)] = &[
     (
         "dataDir dynamicConfigFile server.* standaloneEnabled quorumListenOnAllIPs reconfigEnabled \
@@ -343,7 +342,7 @@ const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client
                          principal quorum reconfig require sasl secret secur serv ssl standalone store super tls \
                          token trust user x509";
 
-/// Names what differs even if no key asks for it.
+/// Reports the differences in defaults, which apply even if no key is set.
 pub(super) fn compare_defaults(draft: &mut Draft, is_distributed: bool) {
     if is_distributed {
         draft.differs(

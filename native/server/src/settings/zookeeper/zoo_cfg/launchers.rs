@@ -20,7 +20,7 @@ const OF_KAFKA: [&str; 6] = [
     "KAFKA_OPTS",
     "EXTRA_ARGS",
 ];
-/// How the flags begin that must not be overlooked.
+/// The prefixes of the flags that must not be overlooked.
 const RELEVANT: [&str; 4] = [
     "-Dzookeeper.",
     "-Djute.",
@@ -100,7 +100,7 @@ fn split(shell: &Shell, name: &str) -> Vec<Entry> {
         .collect()
 }
 
-/// Nothing tells whether ZooKeeper got the flags in any other variable, and either guess could let
+/// It is unknown whether ZooKeeper got the flags in any other variable, and either guess could let
 /// someone in.
 fn refuse_others(draft: &mut Draft, shell: &Shell, counted: &[Entry]) {
     let is_missed = |flag: &Entry| {

@@ -1,4 +1,4 @@
-//! What the servers of a running ensemble demand of each other, and therefore of a mirror.
+//! What the servers of a running ensemble require of each other, and therefore of a mirror.
 
 use std::path::Path;
 

@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::syntax::{Command, commands, word_end};
 
-/// Stands for text that only running the script would yield. No variable can hold this character.
+/// A placeholder for text that only running the script would yield. No variable can hold this
+/// character.
 pub(super) const UNKNOWN: char = '\0';
 /// Variables that `zkServer.sh` or the shell sets without exporting them.
 const IMPLICIT: &str = "ZOOBIN ZOOBINDIR ZOOKEEPER_PREFIX ZOOCFG BASH_SOURCE EUID HOSTNAME IFS \
@@ -179,7 +180,7 @@ impl Shell {
                         .next()
                         .unwrap_or_default();
                     at += name.len();
-                    // The name may go on in the next line.
+                    // The name may continue on the next line.
                     let is_split = word[at..].starts_with("\\\n")
                         && word[at + 2..]
                             .starts_with(|letter| is_of_name(letter) || letter == '\\');

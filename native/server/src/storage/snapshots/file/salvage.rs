@@ -13,7 +13,7 @@ const HEAD: usize = 8;
 /// The search for the next piece tries every offset, so it skips lengths that are costly to check.
 const SEARCHED_BYTES: usize = 2 << 20;
 
-/// The parts in order, with `None` for each unreadable stretch. Findings are added to `notes`.
+/// The parts in order, with `None` for each unreadable range. Findings are added to `notes`.
 pub(crate) fn parts(
     mut file: Vec<u8>,
     notes: &mut Vec<String>,
@@ -28,7 +28,7 @@ pub(crate) fn parts(
             Some(piece)
         });
         match piece {
-            // The count ends the file, and the description at its start is no part either.
+            // The count ends the file, and the description at its start is not a part either.
             Some(count) if count.len() == 4 => break,
             Some(piece) => {
                 pieces.extend((at != START).then(|| Some(piece.clone())));

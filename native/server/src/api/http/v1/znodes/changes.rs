@@ -38,7 +38,7 @@ pub(super) async fn watch(
                 event = visit.next_event() => event,
             };
             match event {
-                // One message stands for any number of events.
+                // One message covers any number of events.
                 Some(event) if concerns(&event, &read) => _ = sender.try_send(()),
                 Some(_) => {}
                 None => return,

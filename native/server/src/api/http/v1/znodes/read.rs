@@ -19,7 +19,7 @@ use crate::api::http::site::{SiteHandle, may_read, stopping, text_of, while_call
 use crate::api::http::v1::visit::Visit;
 use crate::driver::Reading;
 
-/// Limits on the data and the children that the node's thread turns into JSON.
+/// The maximum data size and number of children that the node's thread turns into JSON.
 const SHORT_BYTES: i32 = 256 << 10;
 const SHORT_LIST: i32 = 4_096;
 /// About the size of a page of children with their data.

@@ -212,7 +212,8 @@ fn creation(path: &str, data: Bytes, mode: CreateMode) -> Op {
     }
 }
 
-/// An error of a write. One that the condition foresees is a failed condition.
+/// Converts a write's error into a refusal. An error that the condition covers is reported as a
+/// failed precondition.
 fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
     let mut refusal = Refusal::of(error, path);
     if matches!(
@@ -230,7 +231,7 @@ fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
     refusal
 }
 
-/// Works on a connection that lasts as long as the work.
+/// Runs `work` on a connection that is closed afterwards.
 async fn writing(
     site: &SiteHandle,
     arrival: &Arrival,

@@ -109,7 +109,7 @@ impl<'a> Parser<'a> {
                 let word = &rest[..redirection
                     .map(str::len)
                     .or_else(|| word_end(rest, 0, None))?];
-                // A carriage return would become part of a value, which nobody means.
+                // A carriage return would become part of a value, which nobody intends.
                 let hides_command =
                     redirection.is_some() && words.iter().all(|word: &&str| word.contains('='));
                 if rest.starts_with("<<") || word.contains('\r') || hides_command {

@@ -6,7 +6,7 @@ use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 use crate::settings::zookeeper::zoo_cfg::{jaas, kerberos};
 use crate::storage::identity::RandomId;
 
-/// How the note ends that comes with a random `admin-token`.
+/// The end of the note that comes with a random `admin-token`.
 pub(crate) const NO_ADMINISTRATOR: &str =
     "protects the member port, so administration is disabled until you set --admin-token";
 
@@ -121,8 +121,8 @@ fn enforce_schemes(draft: &mut Draft) {
     }
 }
 
-/// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also
-/// takes administration.
+/// With `cause`, ZooKeeper restricts access to the port between its servers. Here that port also
+/// accepts administration.
 pub(in crate::settings::zookeeper::zoo_cfg) fn guard_administration(
     draft: &mut Draft,
     cause: &Entry,

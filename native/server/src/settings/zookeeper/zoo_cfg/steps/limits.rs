@@ -36,7 +36,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft) {
     ] {
         match draft.take_number(key) {
             Some((..=0, _)) if key == "maxClientCnxns" => draft.set(setting, 0),
-            // Elsewhere, 0 and -1 stand for the default.
+            // Elsewhere, 0 and -1 mean the default.
             Some((..=0, _)) | None => {}
             Some(number) => set_number(draft, setting, number),
         }

@@ -1,4 +1,4 @@
-//! Which server this is, where its data lies, and who the other members are.
+//! Which server this is, where its data is stored, and who the other members are.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -152,7 +152,7 @@ fn servers(draft: &mut Draft) -> BTreeMap<u64, (ServerLine, Entry)> {
     servers
 }
 
-/// The number from `--id`, else from `myid`, else from the variables of an image.
+/// The ID from `--id`, else from `myid`, else from the variables of an image.
 fn own_id(draft: &Draft, directory: Option<&Path>) -> anyhow::Result<Option<Entry>> {
     let entry = |text: &str, origin: &str| Entry::new("the server ID", text.trim(), origin);
     if let Some(id) = draft.given("id") {

@@ -9,9 +9,9 @@ use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 /// The `listen` of a single server, until the AdminServer's port is known.
 pub(in crate::settings::zookeeper::zoo_cfg) const ANY_LOCAL_PORT: &str = "127.0.0.1:0";
 
-/// What the ports for clients take.
+/// What the client ports accept.
 pub(in crate::settings::zookeeper::zoo_cfg) struct Clients {
-    /// The value of `zk-tls`, if `zk-listen` takes plain connections.
+    /// The value of `zk-tls`, if `zk-listen` accepts plain connections.
     pub(in crate::settings::zookeeper::zoo_cfg) plain_port_tls: Option<&'static str>,
     /// Whether whoever reaches `listen` reaches a plain port for clients too.
     pub(in crate::settings::zookeeper::zoo_cfg) is_plain_at_listen: bool,
@@ -42,7 +42,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
     clients
 }
 
-/// Java's wildcard takes both address families, even if it is written 0.0.0.0.
+/// Java's wildcard covers both address families, even if it is written 0.0.0.0.
 pub(in crate::settings::zookeeper::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
     if draft.take_on("java.net.preferIPv4Stack").is_some() {
         return;
@@ -64,7 +64,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
     }
 }
 
-/// The member port also serves data, so it turns away other machines unless they can reach a client
+/// The member port also serves data, so it refuses other machines unless they can reach a client
 /// port too.
 fn confine_clients(draft: &mut Draft) {
     let listen = draft.value("listen").unwrap_or_default();
@@ -170,7 +170,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn take_port(
     Some((port?, entry))
 }
 
-/// Java takes an empty name for the loopback address.
+/// Java treats an empty name as the loopback address.
 pub(in crate::settings::zookeeper::zoo_cfg) fn take_host(
     draft: &mut Draft,
     key: &str,
@@ -183,7 +183,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn take_host(
     })
 }
 
-/// The key that lets the plaintext port take TLS too. Only ZooKeeper's Netty server reads it.
+/// The key that lets the plaintext port accept TLS too. Only ZooKeeper's Netty server reads it.
 fn unification(draft: &mut Draft) -> Option<Entry> {
     let mut has_netty = false;
     if let Some(factory) = draft.take("serverCnxnFactory") {

@@ -1,4 +1,4 @@
-//! TLS for clients and between members, which ZooKeeper configures apart.
+//! TLS for clients and between members, which ZooKeeper configures separately.
 
 use super::access::guard_administration;
 use super::ports::Clients;
@@ -156,8 +156,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn take_store(
         let why = "must be PEM, PKCS12 or JKS: convert the store with `keytool -importkeystore`";
         draft.refuse(form.as_ref().unwrap_or(&location), why);
     }
-    // Secrets are trimmed, so the blank only keeps a password that begins with @ from being taken
-    // for a file.
+    // Secrets are trimmed, so the space only keeps a password that starts with @ from being read as
+    // a file name.
     let password = password.map(|entry| format!(" {}", entry.value));
     Some(Store {
         location: location.value,
