@@ -1,4 +1,5 @@
-//! What `--help` shows beside the descriptions: the commands in groups, and two examples for each.
+//! What `--help` shows in addition to the descriptions: the commands in groups, and two examples
+//! for each.
 
 mod examples;
 
@@ -9,7 +10,7 @@ use self::examples::EXAMPLES;
 /// Columns of the narrowest usual terminal.
 const WIDTH: usize = 80;
 
-/// The commands by what they are for.
+/// The commands, grouped by purpose.
 const GROUPS: [(&str, &[&str]); 6] = [
     (
         "Data",
@@ -144,7 +145,7 @@ fn with_examples(above: &str, command: Command) -> Command {
     command.mut_subcommands(|nested| with_examples(name, nested))
 }
 
-/// Says what a path is, wherever its command has nothing to add to that.
+/// Adds a default help text to the path arguments that have none of their own.
 fn with_paths_explained(command: Command) -> Command {
     let explained = |arg: Arg| match (arg.get_id().as_str(), arg.get_help()) {
         ("path", None) => arg.help("Path of the znode"),

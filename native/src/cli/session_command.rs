@@ -57,7 +57,7 @@ pub(crate) enum SessionCommand {
 }
 
 impl SessionCommand {
-    /// Whether the command has a use without a leader, on a server that serves what it has.
+    /// Whether the command is useful without a leader, on a read-only server.
     pub(crate) const fn only_reads(&self) -> bool {
         matches!(
             self,

@@ -333,7 +333,7 @@ impl Shell {
 }
 
 thread_local! {
-    /// Building it takes longer than most commands.
+    /// Cached, because building it takes longer than most commands.
     static PARSER: RefCell<clap::Command> = RefCell::new(ShellCommand::command());
 }
 

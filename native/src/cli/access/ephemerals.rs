@@ -31,7 +31,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         }
         return Ok(());
     }
-    // The reply in JSON is that of the session's own znodes, which programs know.
+    // The JSON output has the same format as for the session's own znodes, which programs already
+    // know.
     let (_, zxid) = session.latest(ReadKind::Exists, "/").await?;
     let mut paths = Vec::new();
     // The prefix may end within a name.

@@ -165,7 +165,8 @@ pub(crate) async fn list(args: ListArgs, session: &mut Session<'_>) -> Result<()
 
 pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), Failure> {
     let (new, path) = (args.limits, args.path);
-    // As in zkCli, which catches a misspelt path that way. The servers need no subtree.
+    // As in zkCli, which catches a misspelt path that way. The servers do not require the subtree
+    // to exist.
     if !args.allow_missing && session.client.exists(&path).await?.is_none() {
         let why = format!("{path} does not exist; create it first, or add --allow-missing");
         return Err(session.refuse(Error::NoNode, &why));
@@ -211,7 +212,7 @@ pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Resul
 
 async fn look_up(session: &mut Session<'_>, path: &str) -> Result<Lookup, Failure> {
     if session.needs_latest() {
-        // The session sees no older state afterwards.
+        // After this read, the session cannot see an older state.
         limits(session, path).await?;
     }
     let mut lookup = Lookup::new(path);

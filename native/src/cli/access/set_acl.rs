@@ -50,7 +50,7 @@ pub(crate) fn list(text: &str) -> Result<AclList, String> {
 }
 
 /// Whether the id of the digest scheme has the form USER:DIGEST. As ZooKeeper does, the servers
-/// accept any text.
+/// accept any string.
 fn may_match(entry: &Acl) -> bool {
     entry.scheme != "digest" || Algorithm::all().any(|algorithm| algorithm.fits(&entry.id))
 }

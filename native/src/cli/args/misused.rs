@@ -1,9 +1,9 @@
-//! Turns errors of clap into one line that names the way out.
+//! Turns clap's errors into one line that suggests a fix.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 
-/// Commands that change nothing. Of two that are equally similar to a word, such a one is
+/// Read-only commands. If two commands are equally similar to a word, the read-only one is
 /// suggested.
 const READS: [&str; 15] = [
     "config",
@@ -23,7 +23,8 @@ const READS: [&str; 15] = [
     "whoami",
 ];
 
-/// Words of other tools, and what to write instead: the first of these that the command has.
+/// Commands of other tools, and their equivalents here. The first one that the command has is
+/// suggested.
 const HABITS: [(&str, &[&str]); 11] = [
     ("delete", &["remove", "set --remove"]),
     ("del", &["remove", "set --remove"]),
@@ -38,8 +39,8 @@ const HABITS: [(&str, &[&str]); 11] = [
     ("rmr", &["deleteall"]),
 ];
 
-/// The error as one line with the word that was probably meant. Without such a word, `help` says
-/// where to look, given the words of the command.
+/// The error as one line with the word that was probably meant. Without such a word, `help` builds
+/// a pointer to the help from the command's words.
 pub(crate) fn in_a_line(
     error: &clap::Error,
     root: &Command,
@@ -104,7 +105,7 @@ fn option<'a>(command: &'a Command, long: &str) -> Option<&'a Arg> {
     })
 }
 
-/// Whether words of another command stand where only options may.
+/// Whether words of another command appear where only options are allowed.
 fn lacks_dashes(error: &clap::Error, command: &Command) -> bool {
     error.kind() == ErrorKind::UnknownArgument && command.get_arguments().any(Arg::is_last_set)
 }
@@ -124,7 +125,7 @@ fn meant(error: &clap::Error, command: &Command) -> Option<String> {
     present_form(error, command).or_else(|| suggested(error))
 }
 
-/// What takes the place of a word of another tool.
+/// Our equivalent of another tool's command.
 fn habit(word: &str, command: &Command) -> Option<String> {
     let (_, forms) = HABITS.iter().find(|(habit, _)| *habit == word)?;
     let exists = |form: &&&str| {
@@ -134,7 +135,7 @@ fn habit(word: &str, command: &Command) -> Option<String> {
     forms.iter().find(exists).map(|form| (*form).to_owned())
 }
 
-/// The present form of an argument that only zkCli 3.4 understood.
+/// The current form of an argument that only zkCli 3.4 understood.
 fn present_form(error: &clap::Error, command: &Command) -> Option<String> {
     let is_for = |commands: &[&str]| commands.contains(&command.get_name());
     match text(error, ContextKind::InvalidArg)? {
@@ -146,8 +147,7 @@ fn present_form(error: &clap::Error, command: &Command) -> Option<String> {
     }
 }
 
-/// The command whose name has at most two typing errors. Whether letters are capitals does not
-/// count.
+/// The command whose name has at most two typing errors. Case is ignored.
 fn nearest(word: &str, command: &Command) -> Option<String> {
     let commands = command
         .get_subcommands()
@@ -159,7 +159,7 @@ fn nearest(word: &str, command: &Command) -> Option<String> {
     near.min().map(|(.., name)| name.to_owned())
 }
 
-/// Number of missing, surplus, wrong and swapped letters.
+/// The edit distance: the number of missing, extra, wrong and swapped letters.
 fn slips(word: &str, meant: &str) -> usize {
     strsim::osa_distance(&word.to_lowercase(), &meant.to_lowercase())
 }

@@ -1,4 +1,4 @@
-//! Data on the command line: a text, or the contents of a file or of standard input.
+//! Data on the command line: a string, or the contents of a file or of standard input.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::whole_file::is_standard;
 
-/// No server takes a longer request, whatever its settings are.
+/// No server accepts a longer request, whatever its settings are.
 const LIMIT: u64 = MAX_REQUEST_BYTES as u64;
 
 /// Where data comes from if it is not given as a text, and how it is encoded.
@@ -48,7 +48,7 @@ impl Source {
         Ok(())
     }
 
-    /// The data that has been read. `text` is what the command line has in its place.
+    /// The data that has been read. `text` is the data argument, if the command line has one.
     pub(crate) fn data(self, text: Option<String>) -> Result<Option<Bytes>, Failure> {
         match self.contents.or_else(|| text.map(Bytes::from)) {
             Some(data) if self.base64 => {

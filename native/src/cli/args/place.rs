@@ -1,5 +1,5 @@
-//! Which member and which data directory a command means. The server's own settings can say it, so
-//! that nobody has to guess.
+//! Which member and which data directory a command means. The server's own settings can specify
+//! them, so that nobody has to guess.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -36,7 +36,7 @@ pub(crate) struct SettingsFiles {
 }
 
 impl SettingsFiles {
-    /// The settings of the files below those of `flags`, and what else ZooKeeper's file says.
+    /// The settings from the files, overridden by `flags`, and the rest of what `zoo.cfg` contains.
     pub(crate) fn below(&self, flags: Settings) -> anyhow::Result<(Settings, ZooCfg)> {
         self.merge(flags, ZooCfg::read)
     }
@@ -70,7 +70,7 @@ impl SettingsFiles {
         })
     }
 
-    /// Calls `read` with the operator's own settings, and with what it takes to read ZooKeeper's.
+    /// Calls `read` with the operator's own settings, and with what is needed to read ZooKeeper's.
     pub(crate) fn with_sources<T>(
         &self,
         flags: Settings,
@@ -115,7 +115,7 @@ pub(crate) struct PlaceArgs {
     files: SettingsFiles,
 }
 
-/// A member's number and data directory.
+/// A member's ID and data directory.
 pub(crate) struct MemberDirectory {
     id: NodeId,
     pub(crate) data: PathBuf,
@@ -183,7 +183,7 @@ impl MemberDirectory {
     }
 }
 
-/// Ends the program as for a missing flag.
+/// Exits with a usage error, as for a missing flag.
 pub(crate) fn misused(why: &str) -> ! {
     clap::Error::raw(ErrorKind::MissingRequiredArgument, format!("{why}\n")).exit()
 }

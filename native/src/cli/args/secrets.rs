@@ -14,7 +14,8 @@ const SECRETS: [&str; 9] = [
     "--zk-key-store-password",
 ];
 
-/// Overwrites the secrets. Only Linux says where the arguments are; elsewhere they stay.
+/// Overwrites the secrets. Only Linux reveals where the arguments are stored; elsewhere they stay
+/// visible.
 pub(crate) fn hide_secrets() {
     #[cfg(target_os = "linux")]
     if let Some((start, end)) = place() {
@@ -33,7 +34,7 @@ fn place() -> Option<(usize, usize)> {
     (start > 0 && start < end).then_some((start, end))
 }
 
-/// Puts the letter x in the place of each secret in arguments that end with a zero each.
+/// Overwrites each secret with the letter x, in NUL-terminated arguments.
 #[cfg(any(target_os = "linux", test))]
 fn hide(arguments: &mut [u8]) {
     let mut follows = false;

@@ -1,5 +1,5 @@
-//! `otterkeeper certificate`: makes an authority, and certificates of it for servers and clients.
-//! For clusters without an authority of their own.
+//! `otterkeeper certificate`: creates a certificate authority, and issues certificates for servers
+//! and clients. For clusters without an authority of their own.
 
 mod renew;
 
@@ -117,7 +117,7 @@ fn issue(directory: &Path, name: &str, hosts: &[String], days: u32) -> anyhow::R
     let mut params = params(name, if hosts.is_empty() { &own } else { hosts }, days)?;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![
-        // Members are both to each other.
+        // Members act as both client and server to each other.
         ExtendedKeyUsagePurpose::ServerAuth,
         ExtendedKeyUsagePurpose::ClientAuth,
     ];
@@ -127,7 +127,7 @@ fn issue(directory: &Path, name: &str, hosts: &[String], days: u32) -> anyhow::R
     store(directory, name, &certificate.pem(), &key)
 }
 
-/// The authority's certificate, and what signs in its name.
+/// The authority's certificate, and its issuer for signing.
 fn read_authority(
     directory: &Path,
 ) -> anyhow::Result<(CertificateDer<'static>, Issuer<'static, KeyPair>)> {

@@ -94,7 +94,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 }
 
 /// Creates a directory that only this user can read. A cluster that was killed may have left one
-/// with the same process number, whose data belongs to another cluster.
+/// with the same PID, whose data belongs to another cluster.
 fn temporary_directory() -> anyhow::Result<PathBuf> {
     let base = env::temp_dir().join(format!("otterkeeper-dev-{}", std::process::id()));
     for attempt in 0..u8::MAX {

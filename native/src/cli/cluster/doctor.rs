@@ -21,7 +21,7 @@ use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
 
-/// More than a server waits for the other members.
+/// The timeout. It is longer than a server waits for the other members.
 const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 /// Diagnose the cluster and suggest how to fix any problems.

@@ -70,7 +70,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 /// Asks all members. Returns the recordings, and why the others gave none.
 async fn gather(args: &Save) -> (Collection, Vec<(String, String)>) {
     let answers = survey(&args.administrator.servers).await;
-    // The leader has the most of the log.
+    // The leader has the most complete log.
     let mut members: Vec<(&String, Option<bool>)> = answers
         .iter()
         .map(|(server, answer)| (server, answer.as_ref().ok().map(Answer::leads)))

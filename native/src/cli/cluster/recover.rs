@@ -190,7 +190,7 @@ struct Candidate<'a> {
     cluster: Option<ReplicaId>,
 }
 
-/// Two clusters with the same znodes must not serve beside each other unnoticed.
+/// Two clusters with the same znodes must not serve side by side unnoticed.
 fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Result<()> {
     let members = survivor.members.members().iter();
     let runtime = tokio::runtime::LocalRuntime::new()?;

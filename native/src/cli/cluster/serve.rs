@@ -39,7 +39,7 @@ pub(crate) struct Args {
     settings: Settings,
 }
 
-/// Runs a member. With a `follower`, its cluster mirrors a ZooKeeper until it has taken its place.
+/// Runs a member. With a `follower`, its cluster mirrors a ZooKeeper until it takes over.
 pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
     let misused = |error: anyhow::Error| {
         print_error(&format!("{error:#}; see `otterkeeper serve --help`"));

@@ -105,8 +105,8 @@ impl Signals {
         .await
     }
 
-    /// Waits for a signal that ends a command which goes on until then. After Ctrl-C, the shell is
-    /// to end a loop around the command too; a supervisor's SIGTERM is a success.
+    /// Waits for a signal that ends a command which runs until then. After Ctrl-C, the shell should
+    /// end a loop around the command too; a supervisor's SIGTERM is a success.
     pub(crate) async fn ended(&mut self) -> Result<(), Failure> {
         self.next().await;
         match self.last {
@@ -263,7 +263,7 @@ pub(crate) fn is_ignored(kind: i32) -> bool {
     }
 }
 
-/// Only Linux reports that it has made a signal itself, as it does for a terminal.
+/// Only Linux reports that the kernel generated a signal, as it does for a terminal.
 fn sender(info: &libc::siginfo_t) -> Sender {
     #[cfg(target_os = "linux")]
     let is_from_kernel = info.si_code == libc::SI_KERNEL;

@@ -1,4 +1,4 @@
-//! Files that commands read or write as a whole. The name `-` stands for standard input or output.
+//! Files that commands read or write as a whole. The name `-` means standard input or output.
 
 use std::fs;
 use std::io::{self, IsTerminal, Read, Write};

@@ -82,7 +82,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Prints the members of a group, and joins it with a text.
+/// Prints the members of a group, and joins it with a string.
 fn show(
     remote: Remote,
     path: String,

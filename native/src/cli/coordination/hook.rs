@@ -1,4 +1,5 @@
-//! The command that `watch` and `settings watch` run after each change, as a job without a hold.
+//! The command that `watch` and `settings watch` run after each change, as a job that holds no lock
+//! or claim.
 
 use core::future::pending;
 use std::ffi::OsString;

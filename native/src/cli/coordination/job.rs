@@ -1,6 +1,6 @@
 //! The command that `lock`, `elect`, `queue take`, `service register` and the watches run. It
-//! counts as running until all that it has started has ended too, and none of that runs once
-//! another client can hold what it held.
+//! counts as running until all processes that it has started have ended too. None of them may run
+//! once another client can acquire its lock or claim.
 // See docs/recipes.md#when-the-command-ends.
 
 mod channel;
@@ -34,7 +34,7 @@ pub(crate) const NOT_HELD: u8 = 125;
 const NOT_RUNNABLE: u8 = 126;
 /// Exit code if there is no such command, as in shells.
 const NOT_FOUND: u8 = 127;
-/// Time between two looks at the processes of a job that is ending or being suspended.
+/// Time between two checks of the processes of a job that is ending or being suspended.
 const POLL: Duration = Duration::from_millis(50);
 
 /// The options of the commands that run a job.
@@ -62,12 +62,13 @@ pub(crate) enum Ending {
     Exited(ExitStatus),
     /// Ctrl-C has killed the command, or what it had left running.
     Interrupted,
-    /// It was stopped or never started, because its hold may have been lost, or its guardian.
+    /// It was stopped or never started, because its lock, its claim or its guardian may have been
+    /// lost.
     Lost,
 }
 
 impl Ending {
-    /// The outcome of a command that passes on its job's.
+    /// The outcome of a command that passes on its job's exit status.
     pub(crate) fn outcome(self) -> Result<(), Failure> {
         match self {
             Self::Exited(status) if status.success() => Ok(()),

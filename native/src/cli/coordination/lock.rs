@@ -27,11 +27,11 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
 
-/// Time that the servers have to confirm that a lock, an entry or an address is given up. Without
-/// their reply, that happens when the session ends. They have as long after `--wait` to show
-/// whether something is free.
+/// How long the servers have to confirm the release of a lock, an entry or an address. Without
+/// their reply, it is released when the session ends. After `--wait`, they get the same time to
+/// report whether something is free.
 pub(crate) const REPLY_TIME: Duration = Duration::from_secs(5);
-/// Time after which a command says that it waits.
+/// The time after which a command reports that it is waiting.
 const SILENCE: Duration = Duration::from_secs(1);
 
 /// Arguments of the commands that run another command under a lock.
@@ -266,7 +266,7 @@ impl Guarded {
     }
 }
 
-/// What a lock's first znode says of its holder; `None` if this cannot be read.
+/// The holder's name in a lock's first znode; `None` if it cannot be read.
 async fn holder(session: &Session<'_>, path: &str) -> Option<String> {
     let znodes = children(session, path, true, usize::MAX).await.ok()?;
     let names = Vec::from_iter(znodes.iter().map(|znode| znode.name.clone()));

@@ -130,7 +130,7 @@ pub(super) async fn register(
     outcome
 }
 
-/// Says when the registration is lost and back. Returns why it cannot be renewed.
+/// Reports when the registration is lost and restored. Returns why it cannot be renewed.
 async fn report_losses(
     client: &Client,
     registration: &mut Registration,
@@ -203,7 +203,7 @@ fn show(session: &Session<'_>, seen: &ServiceEvent) -> Result<(), Failure> {
             "token": member.token.to_string(),
         });
         let mut address = shown(&member.data);
-        // It would pose as a change.
+        // In the output, such an address would look like a change line.
         if let [sign @ (b'+' | b'-' | b'='), b' ', ..] = *address.as_bytes() {
             address.replace_range(..1, &format!("\\u{sign:04x}"));
         }

@@ -26,7 +26,7 @@ pub(crate) struct Args {
     path: String,
 }
 
-/// A file with the data, which goes with this value unless it is kept.
+/// A temporary file with the data. It is deleted on drop, unless it is kept.
 struct Draft {
     file: PathBuf,
     is_kept: bool,
@@ -47,7 +47,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     };
     let mut draft = Draft::new(&path, text)?;
     let edited = draft.edit().await?;
-    // Editors end the last line although the data did not.
+    // Editors add a final newline even if the data had none.
     let edited = if text.ends_with('\n') {
         &*edited
     } else {
@@ -81,7 +81,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 
 impl Draft {
     fn new(path: &str, text: &str) -> Result<Self, Failure> {
-        // The end of the name tells an editor what kind of text it is.
+        // The file extension tells an editor what kind of text it is.
         let name = path::name(path);
         let end = &name[name.ceil_char_boundary(name.len().saturating_sub(100))..];
         let (mut opened, file) = tempfile::Builder::new()
@@ -105,7 +105,7 @@ impl Draft {
             editor.filter(|editor| !editor.trim().is_empty())
         });
         let editor = editor.unwrap_or_else(|| "vi".to_owned());
-        // The variable may hold options too, so that a shell reads it.
+        // The variable may hold options too, so a shell parses it.
         let mut command = Command::new("sh");
         command
             .arg("-c")
@@ -127,7 +127,7 @@ impl Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         if !self.is_kept {
-            // Without this, only a file more lies in the directory for temporary ones.
+            // If this fails, only a temporary file is left behind.
             let _ = fs::remove_file(&self.file);
         }
     }

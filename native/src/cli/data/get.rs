@@ -79,7 +79,7 @@ pub(crate) fn print_data(session: &Session<'_>, data: &[u8], advice: &str) -> Re
     session.print("")
 }
 
-/// A hex dump with sixteen bytes a line: offset, bytes and printable characters.
+/// A hex dump with sixteen bytes per line: offset, bytes and printable characters.
 fn dump(data: &[u8]) -> String {
     let mut text = String::new();
     for (number, line) in data.chunks(16).enumerate() {

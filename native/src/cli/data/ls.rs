@@ -72,7 +72,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     session.await_watch(args.watch).await
 }
 
-/// A child with its facts in columns.
+/// A child and its metadata, in columns.
 fn line(child: &Listed) -> String {
     let stat = &child.stat;
     let changed = UNIX_EPOCH + Duration::from_millis(stat.mtime_ms);

@@ -79,7 +79,7 @@ enum Change {
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
     let (lines, mut ops) = args.parsed;
     if args.dry_run {
-        // The servers undo all, because the last one fails.
+        // A dry run ends with a check that fails, so that the servers roll everything back.
         ops.push(Op::Check {
             path: "/".into(),
             version: i32::MAX,
@@ -151,7 +151,7 @@ fn changes<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<String> {
 }
 
 thread_local! {
-    /// Building it takes far longer than parsing a line.
+    /// Cached, because building it takes far longer than parsing a line.
     static PARSER: RefCell<clap::Command> = RefCell::new(Change::command());
 }
 

@@ -71,7 +71,7 @@ fn about(znode: &Found) -> String {
     text
 }
 
-/// What stands before each name, given the levels in the order of the lines.
+/// The tree-drawing prefix of each line, given the lines' levels.
 fn branches(levels: &[usize]) -> Vec<String> {
     const LINE: &str = "\u{2502}   ";
     const FORK: &str = "\u{251C}\u{2500}\u{2500} ";

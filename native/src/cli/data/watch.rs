@@ -170,7 +170,7 @@ impl PersistentWatch {
         session.print_or_json(text, &json)
     }
 
-    /// Says that changes may have been missed, and runs the command on the current data.
+    /// Reports that changes may have been missed, and runs the command on the current data.
     async fn report_gap(&self, session: &Session<'_>) -> Result<(), Failure> {
         session.print_missed(&self.path)?;
         if !self.hook.has_command() {

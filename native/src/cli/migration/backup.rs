@@ -66,7 +66,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The answer of the first server that gives one. Without any, returns the exit code.
+/// The response of the first server that gives one. If none does, returns the exit code.
 async fn fetch(args: &Args) -> Result<(&str, Incoming), u8> {
     let path = if args.old {
         "/api/v1/backup?old"

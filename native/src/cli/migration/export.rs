@@ -122,7 +122,8 @@ async fn for_zookeeper(
     Ok(())
 }
 
-/// Beside its old files, ZooKeeper would either not start or serve the old data.
+/// Refuses a directory that ZooKeeper has used: next to its old files, it would either not start or
+/// serve the old data.
 fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
     let why = match fs::read_dir(place).map(|mut files| files.next()) {
         _ if directory.ends_with("version-2") => {
@@ -140,7 +141,7 @@ fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
     Err(Failure::Usage(why))
 }
 
-/// Writes the lines of a subtree, and tells what they hold.
+/// Writes the lines of a subtree, and prints a summary.
 async fn save(session: &Session<'_>, root: &str, out: &mut impl Write) -> Result<(), Failure> {
     let end = lines_of(session, root, out).await?;
     match end.znodes {
@@ -195,7 +196,7 @@ fn cut_off(why: &str) -> Failure {
     ))
 }
 
-/// Prints why there is no whole export.
+/// Prints why there is no complete export.
 fn failed(why: &str) -> Failure {
     print_error(why);
     Failure::Reported(1)

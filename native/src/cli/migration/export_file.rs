@@ -27,7 +27,7 @@ pub(crate) struct Contents {
     /// The znodes to create: all but the ephemeral ones.
     pub(crate) znodes: u64,
     pub(crate) ephemeral: u64,
-    /// Znodes of a whole tree that lie below `/zookeeper`.
+    /// Znodes of a whole tree that are below `/zookeeper`.
     pub(crate) of_system: u64,
     pub(crate) quotas: u64,
     /// Whether the export may have left out password hashes.
@@ -55,8 +55,7 @@ impl ExportFile {
         }
     }
 
-    /// Reads the whole file. With `unverified`, its end may be missing or not fit what stands
-    /// before it.
+    /// Reads the whole file. With `unverified`, its end may be missing or not match the rest.
     pub(crate) fn check(&self, unverified: bool) -> Result<Contents, Failure> {
         let mut lines = self.texts()?;
         let head = match lines.next() {
@@ -191,7 +190,7 @@ pub(crate) fn below(root: &str, name: &str) -> String {
     }
 }
 
-/// Whether a path relative to `/` lies below `/zookeeper`.
+/// Whether a path relative to `/` is below `/zookeeper`.
 pub(crate) fn is_of_system(path: &str) -> bool {
     path.starts_with("zookeeper/")
 }
@@ -202,7 +201,7 @@ struct NumberedText {
     text: String,
 }
 
-/// Standard input in a file that has no name any more, so that it ends with this process.
+/// Copies standard input into an unlinked file, which disappears with this process.
 fn kept_input() -> io::Result<File> {
     let mut file = tempfile::tempfile()?;
     io::copy(&mut io::stdin(), &mut file)?;

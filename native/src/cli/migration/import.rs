@@ -158,7 +158,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 }
 
 impl Import {
-    /// Whether the znodes below `/zookeeper` of a whole tree stay out, because the tree becomes
+    /// Whether the znodes below `/zookeeper` of a whole tree are skipped, because the tree becomes
     /// part of another one.
     fn leaves_system(&self) -> bool {
         self.contents.root == "/" && self.root != "/"
@@ -190,7 +190,8 @@ impl Import {
         Ok(())
     }
 
-    /// Sets the quotas. Before that, they would refuse znodes that the other cluster had.
+    /// Sets the quotas. If they were set earlier, they would refuse znodes that the other cluster
+    /// had.
     async fn set_quotas(
         &self,
         session: &mut Session<'_>,

@@ -1,4 +1,4 @@
-//! `otterkeeper mirror`: follows a running ZooKeeper, and takes its place when an operator says so.
+//! `otterkeeper mirror`: follows a running ZooKeeper, and takes over when an operator requests it.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -26,7 +26,8 @@ pub(super) async fn run(session: &Session<'_>, words: &[String]) -> Result<(), F
         command.env("OTTERKEEPER_AUTH", format!("digest:{user}"));
     }
     if !io::stdin().is_terminal() {
-        // A pipe has the shell's further lines.
+        // If the input is a pipe, it holds the shell's further lines, which the command must not
+        // consume.
         command.stdin(Stdio::null());
     }
     let _interrupts = leave_interrupts_to_children();

@@ -1,9 +1,9 @@
 //! `otterkeeper bench`: a load generator for servers that speak ZooKeeper's protocol. Each
 //! connection keeps a number of requests outstanding and sends a new one for each reply. Further
-//! measurements are the gap in writes when a server fails, the number of durable writes that the
-//! disk makes in a second, and the same load on servers that do the least there is to do.
+//! measurements are the gap in writes when a server fails, the disk's durable writes per second,
+//! and the same load on minimal servers, as a baseline.
 //!
-//! It shares no code with the server, so that a mistake in one of them does not hide in both.
+//! It shares no code with the server, so that a bug in one of them does not hide in both.
 
 mod failover;
 mod floor;
@@ -410,7 +410,7 @@ fn round(result: f64) -> Value {
     json!((result * 1_000.0).round() / 1_000.0)
 }
 
-/// Prints one `name value` a line. Nested values are indented.
+/// Prints one `name value` per line. Nested values are indented.
 fn print_plainly(results: &Value, depth: usize) {
     let Value::Object(fields) = results else {
         return;

@@ -18,16 +18,16 @@ use crate::cli::remote::protection::Access;
 
 /// The variable by which a shell asks for completions.
 const VARIABLE: &str = "OTTERKEEPER_COMPLETE";
-/// Longer than this, a shell is not kept waiting for the names of znodes.
+/// The longest that a shell is kept waiting for the names of znodes.
 const LIMIT: Duration = Duration::from_secs(1);
-/// Bytes of a path that stand as they are in a URL.
+/// The bytes of a path that need no escaping in a URL.
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'/')
     .remove(b'-')
     .remove(b'_')
     .remove(b'.');
 
-/// Commands whose names of recipes lie below a znode of their own.
+/// The commands whose recipe names are relative to a znode, and that znode.
 const PLACES: [(&str, &str); 7] = [
     ("lock", "/locks"),
     ("elect", "/elections"),
@@ -72,8 +72,8 @@ pub(crate) fn answer(commands: fn() -> Command) {
     CompleteEnv::with_factory(factory).var(VARIABLE).complete();
 }
 
-/// Has the arguments that name znodes completed from the cluster. `place` is where the names of
-/// recipes lie.
+/// Makes the arguments that name znodes complete from the cluster. `place` is the parent znode of
+/// recipe names.
 fn with_znodes(command: Command, place: &'static str) -> Command {
     let own = PLACES.iter().find(|(name, _)| *name == command.get_name());
     let place = own.map_or(place, |(_, place)| place);
@@ -112,7 +112,7 @@ fn names(typed: &str, place: &str) -> Vec<CompletionCandidate> {
         .collect()
 }
 
-/// How protected servers are reached, as far as the variables of the environment say it.
+/// How to reach protected servers, as far as environment variables specify it.
 fn access() -> Access {
     let command = Access::augment_args(Command::new(""));
     let matches = command.try_get_matches_from([""]).ok();

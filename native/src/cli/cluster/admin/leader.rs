@@ -1,5 +1,5 @@
-//! Requests to the leader. Changes of the members go there, because it stays in the cluster until
-//! they are complete.
+//! Requests to the leader. Membership changes go there, because it stays in the cluster until they
+//! are complete.
 
 use core::time::Duration;
 use std::process::ExitCode;

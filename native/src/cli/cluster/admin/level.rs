@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use super::leader::at_leader;
 use super::operator::Operator;
 
-/// More than the leader takes to ask all members and commit the entry.
+/// The timeout. It is longer than the leader takes to ask all members and commit the entry.
 const LIMIT: Duration = Duration::from_secs(15);
 
 pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {

@@ -16,7 +16,7 @@ use super::outcome::Goal;
 use super::pending;
 use crate::cli::console::print::errln;
 
-/// An empty server greets the members twice a second, so those that run have been noticed after
+/// An empty server greets the members twice per second, so those that run have been noticed after
 /// this time.
 const ALL_HAVE_GREETED: Duration = Duration::from_millis(1_200);
 /// How long `add` waits for a server that is still starting, if there is no other.

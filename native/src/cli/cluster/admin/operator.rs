@@ -15,7 +15,7 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::{NoReply, send_json};
 
-/// More than a server waits for the cluster.
+/// The timeout. It is longer than a server waits for the cluster.
 const LIMIT: Duration = Duration::from_secs(15);
 
 /// Options of the commands that change the cluster.

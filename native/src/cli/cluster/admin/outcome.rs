@@ -17,7 +17,7 @@ pub(super) enum Goal {
 pub(super) struct Request {
     id: u64,
     goal: Goal,
-    /// The status of the leader that was asked, just before that.
+    /// The status of the leader, just before the request was sent to it.
     before: Status,
     /// The term of the latest leader, and the end of its log when it was first seen.
     inherited: (u64, u64),

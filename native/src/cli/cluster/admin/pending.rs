@@ -215,7 +215,8 @@ impl<'a> Watch<'a> {
     }
 
     fn print(&mut self, copied: u64, total: u64) {
-        // The rate at which the gap closes allows for the writes that go on meanwhile.
+        // Use the rate at which the gap closes, which accounts for the writes that continue
+        // meanwhile.
         let missing = total.saturating_sub(copied);
         self.first.take_if(|(_, then)| missing > *then);
         let (since, then) = *self.first.get_or_insert((Instant::now(), missing));

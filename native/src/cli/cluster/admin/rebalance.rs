@@ -1,4 +1,4 @@
-//! `otterkeeper cluster rebalance`: disconnects the clients that members have too many of.
+//! `otterkeeper cluster rebalance`: disconnects the excess clients of overloaded members.
 //!
 //! A client picks its next server itself, and may pick another full one. Later rounds therefore
 //! move those clients on, and leave all others alone.
@@ -22,7 +22,7 @@ const MOST_ROUNDS: u32 = 6;
 const MARGIN: Duration = Duration::from_secs(1);
 /// How long disconnected clients may take to come back.
 const RECONNECT_LIMIT: Duration = Duration::from_secs(5);
-/// Into how many portions a second's clients are divided.
+/// The number of batches into which one second's disconnections are divided.
 const PORTIONS_PER_SECOND: u64 = 10;
 
 #[derive(clap::Args)]
@@ -115,7 +115,7 @@ impl Args {
         Ok(cluster)
     }
 
-    /// One round. With `moved_since`, it takes only clients that have connected since then.
+    /// One round. With `moved_since`, it disconnects only clients that have connected since then.
     async fn disconnect(
         &self,
         mut excess: BTreeMap<u64, u64>,
@@ -134,7 +134,7 @@ impl Args {
                 path += &format!("&max_age_ms={}", since.elapsed().as_millis());
             }
             let done: Disconnected = ask_json(&self.operator.servers, "POST", &path).await?;
-            // A member that finds too few has no more to give in this round.
+            // A member that found too few clients has no more to disconnect in this round.
             *left = if done.count < count { 0 } else { *left - count };
             sleep(Duration::from_micros(done.count * 1_000_000 / self.rate)).await;
         }

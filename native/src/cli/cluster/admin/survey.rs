@@ -40,7 +40,7 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
             if status.version == "0.1.6" {
                 status.other_members = addresses_known_to_release(access, &server).await;
             }
-            // Members of two clusters may have the same number.
+            // Members of two clusters may have the same ID.
             let member = |id| (id, status.cluster.clone());
             if status.id.is_some_and(|id| !known.insert(member(id))) {
                 continue;
@@ -109,7 +109,7 @@ pub(super) fn no_leader(answers: &Answers) -> String {
     known.unwrap_or_else(absent)
 }
 
-/// The sentence in an answer that refuses a request, in plain text or in JSON.
+/// The error message in a refusal, which may be plain text or JSON.
 pub(crate) fn error_text(body: &str) -> String {
     let refusal = serde_json::from_str::<ErrorReply>(body);
     let text = refusal

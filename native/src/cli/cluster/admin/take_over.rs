@@ -1,4 +1,5 @@
-//! `otterkeeper cluster take-over`: has a mirror take ZooKeeper's place, and waits until it has.
+//! `otterkeeper cluster take-over`: makes a mirror take over from ZooKeeper, and waits until it
+//! has.
 
 use core::time::Duration;
 use std::collections::BTreeSet;

@@ -13,7 +13,7 @@ use super::operator::Operator;
 use crate::cli::console::print::errln;
 
 const ROUTE: &str = "/api/v1/leader";
-/// More than the leader waits for the outcome of an election on slow disks.
+/// The timeout. It is longer than the leader waits for the outcome of an election on slow disks.
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]

@@ -22,7 +22,7 @@ use crate::cli::console::print::doneln;
 use crate::cli::console::terminal::print_error;
 
 const REPLY_TIME: Duration = Duration::from_secs(15);
-/// How long `leader` waits for an election, and the time between two looks.
+/// How long `leader` waits for an election, and the time between two polls.
 const ELECTION_TIME: Duration = Duration::from_secs(3);
 const ELECTION_POLL: Duration = Duration::from_millis(100);
 
@@ -90,7 +90,7 @@ enum Target {
     Leader,
 }
 
-/// An alias keeps clap from taking the inner list for repeated values.
+/// An alias keeps clap from treating the inner list as repeated values.
 type Group = Vec<usize>;
 
 /// An exit code and its reason.

@@ -192,7 +192,7 @@ async fn run_client(shared: Shared, root: String, name: ClientName) {
 }
 
 /// Writes through the node at `address`, and returns the session for the next write. After a
-/// failure the session is dropped, so that it does not go on repeating the write.
+/// failure the session is dropped, so that it does not keep retrying the write.
 async fn write_once(
     session: Option<Client>,
     address: SocketAddr,

@@ -8,7 +8,7 @@ use std::time::Instant;
 use otterkeeper_api::dev::{self as api, ClientName, WriteState};
 
 pub(super) const CLIENTS: [ClientName; 2] = [ClientName::A, ClientName::B];
-/// Each write leaves a znode, so a forgotten demo must not go on forever.
+/// Each write leaves a znode, so a forgotten demo must not run forever.
 pub(super) const MAX_WRITES: u64 = 50_000;
 /// How many writes of each client are shown.
 const RECENT_WRITES: usize = 3;
@@ -157,7 +157,7 @@ impl Ledger {
         }
     }
 
-    /// Stops counting, and gives up the writes that are waiting.
+    /// Stops counting, and abandons the writes that are waiting.
     pub(super) fn stop(&mut self, now: Instant) {
         self.counting = false;
         for name in CLIENTS {

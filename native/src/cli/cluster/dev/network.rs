@@ -38,7 +38,7 @@ async fn carry(shared: Shared, from: usize, mut near: TcpStream) -> io::Result<(
     let target = peer_proxy::read_target(&mut near).await?;
     let addresses: Vec<SocketAddr> = lookup_host(target).await?.collect();
     let to = node_at(&shared.borrow(), &addresses);
-    // Members that were added by hand are not the supervisor's to cut off.
+    // The supervisor does not cut off members that were added by hand.
     let is_open = |cluster: &Cluster| to.is_none_or(|to| cluster.are_linked(from, to));
     tokio::select! {
         () = until(&shared, is_open) => {}

@@ -85,7 +85,7 @@ async fn report(address: SocketAddr) -> Option<Report> {
     Some(Report { role, term, leader })
 }
 
-/// The node's own copy of a znode. A node without a leader refuses to tell.
+/// The node's own copy of a znode. A node without a leader refuses the read.
 async fn value(address: SocketAddr, path: Option<&str>) -> Option<String> {
     let data = get(address, &format!("/api/v1/znodes{}?raw", path?)).await?;
     Some(String::from_utf8_lossy(&data).into_owned())

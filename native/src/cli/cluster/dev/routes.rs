@@ -64,7 +64,7 @@ pub(super) fn router(supervisor: Arc<Supervisor>, allowed_origins: &[String]) ->
         .route(&at("expire"), post(expire))
         .route(&at("demo"), post(count).delete(remove_demo))
         .route(&at("write"), post(write))
-        // A member that came in here would get around a split.
+        // A member that connected here would bypass a split.
         .route("/peer", any(no_route))
         .method_not_allowed_fallback(wrong_method)
         .fallback(async |own: Own, request: Request| relay(&own.shared, request).await)
@@ -161,7 +161,7 @@ async fn expire(own: Own, body: Bytes) -> Result<Response, Refusal> {
     let response = relay(&own.shared, request).await?;
     match response.status() {
         StatusCode::NO_CONTENT => Ok(own.reply().into_response()),
-        // To the command line, 404 means that this is no supervisor.
+        // To the command line, 404 means that this is not a supervisor.
         StatusCode::NOT_FOUND => Err(Refusal::conflict(format!(
             "there is no session {:#x}",
             session.0

@@ -47,7 +47,7 @@ impl Node {
         self.status.state == NodeState::Running
     }
 
-    /// Whether the process has ended without the supervisor's doing.
+    /// Whether the process has ended by itself.
     pub(super) const fn has_exited(&self) -> bool {
         self.status.pid.is_none() && !self.was_killed
     }

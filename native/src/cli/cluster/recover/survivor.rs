@@ -68,7 +68,7 @@ impl Survivor {
         logged.map_or(covered, |logged| logged.max(covered))
     }
 
-    /// The last entry, for people.
+    /// A description of the last entry.
     pub(super) fn last_entry(&self) -> String {
         let (last, stamp) = self.last();
         let date = httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_micros(stamp.0));

@@ -1,10 +1,9 @@
-//! Variables of the environment that look like settings and are none. A misspelt one has no effect,
-//! and a server without its `--peer` forms a cluster of its own, so the server names them when it
-//! starts.
+//! Environment variables that look like settings but are not. A misspelt one has no effect, and a
+//! server without its `--peer` forms a cluster of its own, so the server names them when it starts.
 
 use clap::Command;
 
-/// What all variables of this program begin with.
+/// The prefix of all of this program's variables.
 const PREFIX: &str = "OTTERKEEPER_";
 
 /// The variables among `given` that neither the server nor another command reads, each with the

@@ -19,7 +19,7 @@ pub(super) enum Owner {
     Server(i32),
     /// A server whose pid is about to be written.
     Starting,
-    /// A ZooKeeper, or a process that cannot be told from one.
+    /// A ZooKeeper, or a process that cannot be distinguished from one.
     ZooKeeper(i32),
     /// The process has ended, even if another one has its pid now.
     Nobody,
@@ -48,7 +48,7 @@ impl PidFile {
         let mut text = [0; 32];
         let length = self.0.read_at(&mut text, 0)?;
         let pid = String::from_utf8_lossy(&text[..length]).trim().parse().ok();
-        // To `kill`, other numbers mean whole groups of processes.
+        // To `kill`, zero and negative numbers mean process groups.
         Ok(match pid.filter(|pid| 0 < *pid) {
             Some(pid) if is_held => Owner::Server(pid),
             None if is_held => Owner::Starting,

@@ -15,7 +15,7 @@ use crate::cli::console::print::{errln, outln};
 use crate::cli::remote::protection::Access;
 
 const LIMIT: Duration = Duration::from_secs(10);
-/// More than any answer to `srvr`.
+/// The read limit, which is more than any reply to `srvr`.
 const ANSWER_BYTES: u64 = 16 << 10;
 
 /// Returns whether the server is serving.

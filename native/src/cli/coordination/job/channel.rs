@@ -1,4 +1,4 @@
-//! What `otterkeeper` and the guardian of its job say to each other, as lines of JSON.
+//! The messages between `otterkeeper` and the guardian of its job, as lines of JSON.
 
 use std::io::{self, Write};
 use std::os::unix::net::UnixStream;
@@ -29,11 +29,11 @@ pub(super) enum Order {
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum Report {
-    /// Has the command's process ID.
+    /// The command has started with this PID.
     Started(i32),
-    /// Has the system's error number.
+    /// The command could not start, with this errno.
     NotStarted(i32),
-    /// The schedule's time has come.
+    /// The scheduled time to end the job has come.
     Terminating,
     /// The command has ended with this wait status. The job is over once nothing is left of it.
     Ended { status: i32, is_over: bool },

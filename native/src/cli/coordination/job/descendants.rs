@@ -12,9 +12,9 @@ use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::{Pid, getpgrp};
 use rustix::process::{WaitOptions, wait};
 
-/// A process that has not ended. Without `/proc`, it may stand for a whole group.
+/// A process that has not ended. Without `/proc`, it may represent a whole process group.
 pub(super) struct Process {
-    /// Negative for a group, as in `kill`.
+    /// The PID, or the negated ID of a process group, as in `kill`.
     pub(super) id: i32,
     pub(super) state: State,
     group: Pid,
@@ -31,7 +31,7 @@ pub(super) enum State {
 }
 
 impl Process {
-    /// Whether the terminal's signals reach it when they reach this process.
+    /// Whether it is in this process's group, and so receives the same terminal signals.
     pub(super) fn is_in_our_group(&self) -> bool {
         self.group == getpgrp()
     }
@@ -60,21 +60,22 @@ impl fmt::Display for Process {
     }
 }
 
-/// Makes this process the parent of all orphans below it, where the system can.
+/// Makes this process a subreaper, which adopts all orphans below it, if the system supports that.
 pub(super) fn adopt_orphans() {
     #[cfg(target_os = "linux")]
     let _ = nix::sys::prctl::set_child_subreaper(true);
 }
 
-/// Without adoption, gives a command its own process group, unless it may read from a terminal.
+/// Where orphans cannot be adopted, gives a command its own process group, unless it may read from
+/// a terminal.
 pub(super) fn set_apart(command: &mut Command) {
     if !cfg!(target_os = "linux") && !stdin().is_terminal() {
         command.process_group(0);
     }
 }
 
-/// Removes the children that have ended from the system's table, and passes on the ID and the wait
-/// status of each. Returns whether any child is left.
+/// Reaps the children that have ended, and calls `on_end` with the PID and the wait status of each.
+/// Returns whether any child is left.
 pub(super) fn reap(mut on_end: impl FnMut(i32, i32)) -> bool {
     loop {
         match wait(WaitOptions::NOHANG) {
@@ -84,11 +85,12 @@ pub(super) fn reap(mut on_end: impl FnMut(i32, i32)) -> bool {
     }
 }
 
-/// Where a command's processes are found.
+/// Finds the processes of a command.
 #[expect(dead_code, reason = "each system needs only some of the fields")]
 pub(super) struct Descendants {
     ancestor: i32,
-    /// Processes below the ancestor that are not the command's, nor is anything below them.
+    /// Processes below the ancestor that do not belong to the command. Their descendants are
+    /// excluded too.
     strangers: BTreeSet<i32>,
     command: i32,
 }
@@ -111,7 +113,8 @@ impl Descendants {
         all.iter().map(|process| process.id).collect()
     }
 
-    /// Follows the processes to this one, which has adopted them after their guardian's death.
+    /// Makes this process the ancestor to search below, after the guardian has died and this
+    /// process has adopted its orphans.
     pub(super) fn adopt(&mut self, strangers: BTreeSet<i32>) {
         (self.ancestor, self.strangers) = (std::process::id().cast_signed(), strangers);
     }

@@ -30,10 +30,11 @@ use crate::cli::console::signals::end_with_parent;
 const NAME: &CStr = c"job-guardian";
 /// The variable with the descriptor of its socket.
 const SOCKET: &str = "_OTTERKEEPER_GUARDIAN_SOCKET";
-/// Timers stand still while the machine sleeps, but a lease does not.
+/// Timers stop while the machine sleeps, but a lease does not.
 const LONGEST_SLEEP: Duration = Duration::from_millis(200);
 
-/// The guardian of the command of these words. That command inherits its variables and streams.
+/// The command that starts a guardian for this command line. The guarded command inherits its
+/// environment and streams.
 pub(crate) fn command(words: &[OsString]) -> Command {
     // Linux keeps this link valid when an upgrade replaces the file.
     let program = if cfg!(target_os = "linux") {
@@ -43,7 +44,7 @@ pub(crate) fn command(words: &[OsString]) -> Command {
     };
     let mut command = Command::new(program);
     command.arg0(OsStr::from_bytes(NAME.to_bytes())).args(words);
-    // It would have no shell to continue it.
+    // A stopped guardian would have no shell to continue it.
     let stops = [Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
     prepare(&mut command, SigSet::from_iter(stops));
     command
@@ -173,7 +174,7 @@ impl Guardian {
         is_over
     }
 
-    /// Sends the signals that are due, and returns the time until it must look again.
+    /// Sends the signals that are due, and returns the time until it must check again.
     fn follow_schedule(&mut self) -> Option<Duration> {
         let (schedule, now) = (self.schedule, steady_time());
         let is_first = !self.has_terminated && schedule.terminate_at.min(schedule.kill_at) <= now;

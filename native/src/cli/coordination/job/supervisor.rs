@@ -1,4 +1,5 @@
-//! Decides when a job ends: by signals, by its hold, and by what its guardian reports.
+//! Decides when a job ends: by signals, by the loss of its lock or claim, and by what its guardian
+//! reports.
 
 use core::mem;
 use core::time::Duration;
@@ -24,9 +25,9 @@ use crate::cli::console::print::{errln, never_block};
 use crate::cli::console::signals::{Sender, Signals};
 use crate::cli::console::terminal::print_error;
 
-/// Time after the command's end at which processes that go on are reported.
+/// Time after the command's end at which processes that are still running are reported.
 const SILENCE: Duration = Duration::from_secs(1);
-/// The least time between two looks at a lease that is running out.
+/// The minimum time between two checks of a lease that is running out.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
 
 /// A command and all processes that it has started. If this is dropped, the guardian ends them.
@@ -39,18 +40,19 @@ pub(super) struct Job {
     /// The processes that were below this one before the job.
     strangers: BTreeSet<i32>,
     options: JobOptions,
-    /// Taken when it is lost.
+    /// The job's lock or claim. It becomes `None` when it is lost.
     hold: Option<Hold>,
     job_control: JobControl,
     /// SIGCHLD, which also announces Ctrl-Z.
     wakeups: unix::Signal,
-    /// Set once the command has ended. What it has started may go on.
+    /// Set once the command has ended. The processes that it has started may still run.
     status: Option<ExitStatus>,
-    /// Some of those that go on. The search for more is costly, and waits until these have ended.
+    /// Some of the processes that are still running. Searching for more is costly, so that waits
+    /// until these have ended.
     left: Vec<Process>,
     /// The moment from which on all processes are killed, once the job was asked to end.
     kill_at: Option<u64>,
-    /// The moment at which processes that go on after the command are reported.
+    /// The moment at which processes that outlive the command are reported.
     report_at: Option<Instant>,
     is_lost: bool,
     /// Whether a signal has ended the wait for what the command had left running.
@@ -59,7 +61,8 @@ pub(super) struct Job {
 }
 
 impl Job {
-    /// Starts a [guardian](guardian::command) and its command. Without `input`, that reads ours.
+    /// Starts a [guardian](guardian::command) and its command. Without `input`, the command
+    /// inherits our standard input.
     pub(super) async fn start(
         mut command: Command,
         input: Option<Bytes>,
@@ -189,7 +192,7 @@ impl Job {
     fn signalled(&mut self, sender: Sender) {
         if let Sender::Terminal(signal) = sender {
             self.processes.send_to_other_groups(signal);
-            // The command itself decides what Ctrl-C means: an editor goes on.
+            // The command itself decides what Ctrl-C means: an editor keeps running.
             if self.status.is_none() {
                 return;
             }
@@ -198,7 +201,7 @@ impl Job {
         self.end_within(self.options.kill_after);
     }
 
-    /// Ends the job before another client can hold what it held.
+    /// Ends the job before another client can acquire its lock or claim.
     pub(super) fn lose_hold(&mut self) {
         let mut grace = self.options.kill_after;
         if let Some(hold) = self.hold.take() {
@@ -245,7 +248,7 @@ impl Job {
         let _ = kill(self.guardian, Signal::SIGCONT);
     }
 
-    /// Whether processes other than daemons go on after the command's end, and are awaited.
+    /// Whether processes other than daemons outlive the command, and are awaited.
     fn goes_on(&mut self) -> bool {
         if self.options.leaves_rest {
             return false;

@@ -1,4 +1,5 @@
-//! `otterkeeper queue take`: claims an entry, runs a command on it, and decides what becomes of it.
+//! `otterkeeper queue take`: claims an entry, runs a command on it, and then finishes it or puts it
+//! back.
 
 use core::future::pending;
 use core::pin::pin;
@@ -136,7 +137,7 @@ async fn has_free_entry(session: &Session<'_>, path: &str) -> Result<bool, Failu
     Ok(entries.iter().any(|entry| !taken.contains(&entry.name)))
 }
 
-/// Prints an entry: its data as it is, or in JSON with what `about` says of it.
+/// Prints an entry: its data as it is, or in JSON together with the fields in `about`.
 pub(super) fn show(session: &Session<'_>, data: &[u8], mut about: Value) -> Result<(), Failure> {
     about["data"] = in_json(data);
     session.print_bytes(data)?;

@@ -13,11 +13,11 @@ use crate::cli::remote::{Session, first_failure};
 /// Approximate size of one transaction in bytes. A request may have a mebibyte.
 pub(super) const BATCH_BYTES: usize = 256 << 10;
 
-/// Limit on the operations of one transaction.
+/// The maximum number of operations in one transaction.
 const BATCH: usize = 1_000;
 /// Number of znodes that one request looks up.
 pub(super) const LOOKUPS: usize = 500;
-/// Greatest version that the transaction restores which creates the znode.
+/// The highest version that the creating transaction restores by itself.
 const REWRITES: usize = 100;
 
 /// Result of the import, also as JSON.

@@ -14,9 +14,10 @@ use crate::cli::remote::Session;
 
 /// Children created and deleted in one transaction to advance a counter.
 const STEP: u32 = 1_000;
-/// Limit on the children created for one counter. Ten million take ten thousand transactions.
+/// The maximum number of children created for one counter. Ten million take ten thousand
+/// transactions.
 pub(super) const MOST_MADE: u32 = 10_000_000;
-/// Limit on the writes for one version.
+/// The maximum number of writes for one version.
 const MOST_SET: i32 = 100_000;
 
 /// Restores the counters and versions of the znodes.

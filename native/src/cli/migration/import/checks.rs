@@ -16,7 +16,7 @@ use crate::cli::remote::Session;
 const ACCEPT_LOSS: &str = "nothing was imported; --allow-incomplete accepts that";
 
 impl Import {
-    /// Refuses a file that no cluster can take whole.
+    /// Refuses a file that no cluster can import completely.
     pub(super) fn check_file(&self, session: &Session<'_>) -> Result<(), Failure> {
         if !self.contents.may_hide_hashes && self.contents.highest_counter <= MOST_MADE {
             return Ok(());

@@ -16,12 +16,12 @@ use super::paths::Numbered;
 use super::server::Server;
 use super::wire::{Session, Template};
 
-/// Limit on the wait for a reply.
+/// The timeout for a reply.
 const SILENCE: Duration = Duration::from_millis(500);
 /// Pause between attempts to connect.
 const PAUSE: Duration = Duration::from_millis(5);
-/// A gap that begins this soon after the kill counts as its result: replies may still be on their
-/// way when a server dies.
+/// A gap that begins this soon after the kill counts as its result: replies may still be in flight
+/// when a server dies.
 const AFTERMATH: Duration = Duration::from_millis(50);
 
 pub(super) struct Plan<'a> {

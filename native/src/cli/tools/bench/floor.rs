@@ -1,6 +1,6 @@
-//! `otterkeeper bench --floor`: the least that three servers must do for a load. They parse
-//! requests, make writes durable in groups on a majority, and answer. They keep no tree and check
-//! nothing, so the load measures what this machine allows to a server of one thread.
+//! `otterkeeper bench --floor`: a baseline of three minimal servers. They parse requests, make
+//! writes durable in groups on a majority, and answer. They keep no tree and check nothing, so the
+//! load measures what this machine allows to a server of one thread.
 //!
 //! The servers are threads of the load generator, and talk over loopback connections as separate
 //! processes would.
@@ -21,8 +21,8 @@ use mio::{Events, Interest, Poll, Token};
 use super::{usage, wire};
 
 const SERVERS: usize = 3;
-/// Length of a log, which is filled beforehand and overwritten in a circle, so that a sync has only
-/// data to write.
+/// Length of a log, which is filled beforehand and reused as a ring, so that a sync has only data
+/// to write.
 const LOG_BYTES: usize = 16 << 20;
 const READ_BYTES: usize = 64 << 10;
 const LISTENER: Token = Token(usize::MAX);
@@ -245,8 +245,8 @@ impl Leader {
         }
     }
 
-    /// Takes what a client has sent. Reads are answered at once, unless the client has a write
-    /// under way.
+    /// Handles a client's requests. Reads are answered at once, unless the client has a write in
+    /// flight.
     fn serve(&mut self, token: Token) {
         let Some(client) = self.clients.get_mut(&token) else {
             return;
@@ -350,7 +350,7 @@ impl Client {
         }
     }
 
-    /// Writes as much as the socket takes.
+    /// Writes as much as the socket accepts.
     fn send(&mut self) -> io::Result<()> {
         while !self.output.is_empty() {
             match self.stream.write(&self.output) {

@@ -30,7 +30,7 @@ pub(super) struct Link {
     xid: i32,
     /// Number of the next expected reply.
     expected: i32,
-    /// The events that have come and were not awaited yet.
+    /// The events that have arrived and were not awaited yet.
     events: u32,
     /// The last frame.
     input: Vec<u8>,

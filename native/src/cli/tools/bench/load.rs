@@ -56,7 +56,7 @@ pub(super) struct Churn {
     pub(super) percent: u32,
     pub(super) create: Template,
     pub(super) delete: Template,
-    /// Tells this run's znodes from those of others.
+    /// Distinguishes this run's znodes from those of others.
     pub(super) run: u32,
 }
 
@@ -443,8 +443,8 @@ impl Conn {
         Ok(())
     }
 
-    /// Sends the requests that are due in an open loop. Those that the socket does not take yet are
-    /// made later, and count from when they were due.
+    /// Sends the requests that are due in an open loop. Those that the socket does not accept yet
+    /// are sent later, and count from when they were due.
     fn offer(&mut self, interval: Duration, shared: &mut Shared<'_>) {
         if !self.is_open() || !self.output.is_empty() {
             return;

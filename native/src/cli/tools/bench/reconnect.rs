@@ -41,7 +41,8 @@ pub(super) fn run(servers: &[Server], count: u32, authority: &Path) -> anyhow::R
         let fresh = fresh.map(|server| (server.address, Session::default()));
         let opened = connect_all(&connector, fresh.collect()).await?;
         let lose = |(client, _): (Client, Duration)| {
-            // A reset leaves no port waiting. An error means that the connection is gone anyway.
+            // A reset leaves no port in `TIME_WAIT`. An error means that the connection is gone
+            // anyway.
             let _ = client.stream.get_ref().0.set_zero_linger();
             (client.server, client.session)
         };
@@ -61,7 +62,7 @@ pub(super) fn run(servers: &[Server], count: u32, authority: &Path) -> anyhow::R
     })
 }
 
-/// Connects all clients at once. Each comes with the time that it has waited.
+/// Connects all clients at once. Returns each with the time that it took.
 async fn connect_all(
     connector: &TlsConnector,
     clients: Vec<(SocketAddr, Session)>,

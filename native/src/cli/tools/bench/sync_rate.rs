@@ -1,5 +1,5 @@
-//! Measures how often in a second the disk makes 512 bytes durable. No server on this disk can make
-//! more durable writes, unless it combines them.
+//! Measures how many times per second the disk makes 512 bytes durable. No server on this disk can
+//! make more durable writes, unless it combines them.
 
 use core::time::Duration;
 use std::io;

@@ -22,7 +22,7 @@ pub(super) fn config(authority: &Path) -> anyhow::Result<Arc<ClientConfig>> {
 }
 
 /// Unlike `rustls::Stream`, this keeps reading while writes are blocked. Otherwise it would
-/// deadlock with a server that takes no more requests until its replies are read.
+/// deadlock with a server that accepts no more requests until its replies are read.
 pub(super) struct Tls(ClientConnection);
 
 impl Tls {

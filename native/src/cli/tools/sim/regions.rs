@@ -1,6 +1,6 @@
 //! `otterkeeper sim --profile regions`: a cluster whose three members are in three regions, in
 //! virtual time. It shows what distance costs each region, wherever the leader is, and whether the
-//! timeouts suit it. The time that machines work is not part of it.
+//! timeouts suit it. Processing time is not included.
 
 use comfy_table::{Table, presets};
 use otterkeeper_sim::base::id::NodeId;
@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 
 use crate::cli::console::print::outln;
 
-/// The time in ms that a message takes there and back, between the first and the second region, and
-/// so on.
+/// The round-trip time in ms between each pair of regions.
 const ROUND_TRIPS: [(u64, u64, u64); 3] = [(1, 2, 30), (1, 3, 80), (2, 3, 150)];
 const REGIONS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 /// Requests of each kind that each client sends while one member leads.
@@ -21,8 +20,8 @@ const REQUESTS: usize = 100;
 const KILLS: usize = 200;
 /// How long the cluster is watched while no member fails.
 const CALM: Span = Span::from_ms(3_600_000);
-/// Time between two packets that a line loses. TCP repeats each after this time and a round trip,
-/// and holds back all that comes after it.
+/// The time between two lost packets on a link. TCP retransmits each after `REPEATED_AFTER_MS` and
+/// a round trip, and holds back everything after it.
 const LOSS_EVERY: Span = Span::from_ms(10_000);
 const REPEATED_AFTER_MS: u64 = 200;
 /// The limit on the time for a request or an election. Beyond it, something hangs.
@@ -51,7 +50,7 @@ const CASES: [Timeouts; 2] = [
     },
 ];
 
-/// Measures all cases, and prints a table of each. Returns all figures.
+/// Measures all cases, and prints a table of each. Returns all results.
 pub(super) fn measure(seed: u64) -> Value {
     let results = CASES.iter().map(|timeouts| {
         let latencies = latencies(timeouts, seed);
@@ -131,7 +130,7 @@ fn latencies(timeouts: &Timeouts, seed: u64) -> Vec<Latency> {
     latencies
 }
 
-/// How often the term grows although no member fails. Each line loses a packet now and then.
+/// How often the term grows although no member fails. Each link loses a packet now and then.
 fn elections(timeouts: &Timeouts, seed: u64) -> u64 {
     let mut cluster = Cluster::start(timeouts, seed);
     let (before, end) = (cluster.term(), cluster.sim.now() + CALM);
@@ -191,7 +190,7 @@ impl Cluster {
         };
         for (a, b, ms) in ROUND_TRIPS {
             for link in [(NodeId(a), NodeId(b)), (NodeId(b), NodeId(a))] {
-                // Long lines vary by some percent.
+                // The latency of long links varies by some per cent.
                 cluster.sim.intervene(&SimAction::Delay {
                     link: Some(link),
                     min: Span(ms * 500),
@@ -205,7 +204,7 @@ impl Cluster {
         cluster
     }
 
-    /// Puts a new client at this member in the place of the one before, which may have moved to
+    /// Replaces the client with a new one at this member, because the old one may have moved to
     /// another member.
     fn open_client(&mut self, node: NodeId) -> ClientId {
         self.sim.intervene(&SimAction::CloseClient(self.client));
@@ -272,7 +271,7 @@ impl Cluster {
     }
 }
 
-/// The median of figures in ascending order.
+/// The median of values in ascending order.
 fn median(results: &[f64]) -> f64 {
     results.get(results.len() / 2).copied().unwrap_or(f64::NAN)
 }

@@ -1,6 +1,6 @@
 //! `otterkeeper sim --speed`: measures the simulator on one core in processor time, which other
 //! load on the machine does not change. The cases are five members under the usual load (50
-//! operations a second, half of them writes), with and without invariants, and an idle hour.
+//! operations per second, half of them writes), with and without invariants, and an idle hour.
 
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::sim::{Sim, SimSettings, Workload};

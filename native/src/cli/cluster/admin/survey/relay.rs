@@ -27,7 +27,8 @@ pub(crate) async fn cluster_of(access: &Access, server: &str) -> Result<Cluster,
     Ok(cluster)
 }
 
-/// The addresses that the user has given always speak for themselves.
+/// Fills in the missing answers from one member's survey. The addresses that the user has given
+/// always keep their own answers.
 pub(super) async fn complete(
     answers: &mut Answers,
     Servers {
@@ -60,7 +61,7 @@ pub(super) async fn complete(
             .is_ok_and(|answer| answer.status.cluster.is_some() && !is_ours(&answer.status))
     };
 
-    // A stranger at the address of a running member proves that names mean something else here.
+    // A foreign server at a running member's address proves that names resolve differently here.
     // Without that proof it may be a rival cluster, which must be reported.
     let mut is_mixed_up = missing.iter().any(|(id, address)| {
         relayed(*id).is_some() && answers.get(*address).is_some_and(is_foreign)
