@@ -11,7 +11,8 @@
 //!
 //! One race remains. A verdict that is already in flight can end the next worker's claim if that
 //! worker may not write to its claim, or if it had sent the claim before the first worker took the
-//! job and its watch lost events meanwhile. It then learns that it has lost the job.
+//! job and its watch lost events meanwhile. So can a worker that gives its claim back because an
+//! operator has deleted its receipt. The next worker then learns that it has lost the job.
 
 mod claims;
 mod listing;
@@ -261,7 +262,10 @@ impl Dispatcher {
             }
             // The entry goes first, or it would look unclaimed to others until its own event.
             if verdict != Verdict::GiveBack {
-                add(Op::delete(join(&self.entries, name), -1));
+                // A move must not discard an edit of the entry.
+                let is_moved = verdict == Verdict::SetAside;
+                let version = if is_moved { worker.entry_version } else { -1 };
+                add(Op::delete(join(&self.entries, name), version));
             }
             add(Op::delete(join(&self.taken, name), worker.claim_version));
             if verdict == Verdict::SetAside {

@@ -114,6 +114,9 @@ impl Dispatcher {
                     claims.ids.retain(|id| Some(*id) != winner);
                     if let Some(worker) = winner.and_then(|id| self.workers.get_mut(id)) {
                         worker.is_in_doubt = false;
+                        if let Some(Ok(Response::Stat(stat))) = results.get(MARK) {
+                            worker.token = stat.czxid;
+                        }
                     }
                 }
                 None => claims.is_in_doubt = true,

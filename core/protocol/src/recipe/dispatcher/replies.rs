@@ -123,9 +123,9 @@ impl Dispatcher {
                 if self
                     .session
                     .is_none_or(|session| session == stat.ephemeral_owner)
-                    && data.as_ref() == Some(&worker.label) =>
+                    && (data.as_ref() == Some(&worker.label) || stat.czxid == worker.token) =>
             {
-                worker.claim_version = stat.version;
+                (worker.token, worker.claim_version) = (stat.czxid, stat.version);
                 stat.czxid
             }
             // Its own ACL hides the claim that it has just made, which must not block the entry.
@@ -146,9 +146,17 @@ impl Dispatcher {
             return;
         }
         (worker.is_verified, worker.is_in_doubt) = (true, false);
+        // If the entry cannot be read, a verdict that checked its version could fail for ever.
+        worker.entry_version = -1;
         let is_gone = match entry {
-            // An entry that is younger than the claim only has the same name.
-            Ok(Response::Data { stat, .. }) => stat.czxid > token,
+            Ok(Response::Data { data, stat }) => {
+                worker.entry_version = stat.version;
+                if let Some(job) = &mut worker.job {
+                    *job = data.clone().unwrap_or_default();
+                }
+                // An entry that is younger than the claim only has the same name.
+                stat.czxid > token
+            }
             other => *other == Err(Error::NoNode),
         };
         if worker.job.is_some() || worker.verdict.is_some() {
@@ -194,7 +202,10 @@ impl Dispatcher {
                 }
                 self.doubt(*id);
                 let verdict = self.workers.get(*id).and_then(|worker| worker.verdict);
-                if verdict.is_some_and(|verdict| verdict != Verdict::GiveBack) {
+                // After an edit of the claim or the entry, the verdict is sent again.
+                if error == Error::NoNode
+                    && verdict.is_some_and(|verdict| verdict != Verdict::GiveBack)
+                {
                     self.abandon(*id, JobEvent::Lost, out);
                 }
             }

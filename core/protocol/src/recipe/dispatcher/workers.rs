@@ -8,6 +8,7 @@ use bytes::Bytes;
 use litemap::LiteMap;
 
 use super::{JobEvent, Verdict};
+use crate::base::id::Index;
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Worker {
@@ -17,7 +18,11 @@ pub(super) struct Worker {
     pub(super) label: Bytes,
     /// The entry that it has claimed, or may have.
     pub(super) entry: Option<String>,
+    /// The zxid that created its claim, once known. It identifies a claim whose data was replaced.
+    pub(super) token: Index,
     pub(super) claim_version: i32,
+    /// The version of the entry that `job` was read from.
+    pub(super) entry_version: i32,
     /// Whether its claim was made with a receipt, which is not known to be gone.
     pub(super) has_receipt: bool,
     /// The receipts that others have created for its entry since it sent its claim. That claim
@@ -25,7 +30,7 @@ pub(super) struct Worker {
     pub(super) rival_receipts: Vec<String>,
     /// Whether the claim was its own when it was last read, and no event has put that in doubt.
     pub(super) is_verified: bool,
-    /// The entry's value, once the worker has received it.
+    /// The entry's value as last read, once the worker has received it.
     pub(super) job: Option<Bytes>,
     pub(super) verdict: Option<Verdict>,
     /// Whether its entry was deleted before it got it, so that it gives up the claim and waits on.
