@@ -11,7 +11,7 @@ use litemap::LiteMap;
 pub use self::protection::Protection;
 use super::requests::{Answer, answer, delete, read};
 use super::steps::{Out, Recipe, RecipeStatus};
-use crate::base::id::SessionId;
+use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{Error, EventKind, Op, ReadKind, Request, Response};
 
@@ -25,6 +25,8 @@ pub struct Runner<R: Recipe> {
     last_call: u64,
     /// The ephemeral znode that the recipe has created, until a request may delete it.
     own: Option<String>,
+    /// The zxid that created it.
+    own_zxid: Index,
     watched: Option<String>,
 }
 
@@ -61,6 +63,7 @@ impl<R: Recipe> Runner<R> {
             calls: LiteMap::new(),
             last_call: 0,
             own: None,
+            own_zxid: Index(0),
             watched: None,
         }
     }
@@ -148,7 +151,7 @@ impl<R: Recipe> Runner<R> {
         }) = answer
             && stat.ephemeral_owner != SessionId(0)
         {
-            self.own = Some(path.clone());
+            (self.own, self.own_zxid) = (Some(path.clone()), stat.czxid);
         }
         self.send(|recipe, out| recipe.handle(event, out), out);
         // The znode of a contender that has failed would block all later ones.
@@ -164,13 +167,16 @@ impl<R: Recipe> Runner<R> {
         if self.watched.as_deref() != Some(path) {
             return;
         }
-        match (answer(outcome), self.recipe.status()) {
+        let czxid = match self.recipe.status() {
+            RecipeStatus::Holding { token: Some(token) } => Some(token),
+            _ => (self.own.as_deref() == Some(path)).then_some(self.own_zxid),
+        };
+        match (answer(outcome), czxid) {
             (Answer::No(Error::NoNode), _) => self.deleted(out),
-            // Another consumer's claim on the same entry has the same name.
-            (
-                Answer::Yes(Response::Data { stat, .. }),
-                RecipeStatus::Holding { token: Some(token) },
-            ) if stat.czxid != token => self.deleted(out),
+            // Another client has deleted the znode, and created one with the same name.
+            (Answer::Yes(Response::Data { stat, .. }), Some(czxid)) if stat.czxid != czxid => {
+                self.deleted(out);
+            }
             (Answer::Yes(_), _) => {}
             // The next event tries again.
             _ => self.watched = None,
