@@ -18,6 +18,7 @@ use otterkeeper_core::sim::{
 mod client_faults;
 mod lock;
 mod others;
+mod races;
 mod retry;
 mod settings;
 

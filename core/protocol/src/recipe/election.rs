@@ -8,6 +8,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+#[doc(hidden)]
+pub use super::leader::LeaderWatcher;
 use super::lock::{self, Kind, Lock};
 use super::steps::{Out, Recipe, RecipeStatus};
 use crate::base::id::Index;

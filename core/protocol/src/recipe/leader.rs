@@ -16,7 +16,7 @@ use crate::service::path;
 /// The leader's znode, if there is a leader.
 pub type LeaderEvent = Result<Option<GroupMember>, Error>;
 
-#[derive(PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 enum State {
     Idle,
     Listing,
@@ -28,7 +28,7 @@ enum State {
 }
 
 /// Reports the leader of an election, once or after each change.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct LeaderWatcher {
     path: String,
     follows: bool,

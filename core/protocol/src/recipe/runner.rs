@@ -16,7 +16,7 @@ use crate::client::{Event, Outcome};
 use crate::request::{Error, EventKind, Op, ReadKind, Request, Response};
 
 /// A recipe in a client library.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Runner<R: Recipe> {
     recipe: R,
     /// The driver keeps this up to date.
@@ -47,7 +47,7 @@ impl<T> Default for RunnerOutput<T> {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Purpose {
     Recipe,
     Watch(String),

@@ -38,7 +38,7 @@ pub enum SubtreeEvent {
     Failed(Error, String),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum State {
     Idle,
     Probing,
@@ -51,7 +51,7 @@ enum State {
 /// lock that the caller relies on. It can safely be repeated.
 ///
 /// It has many requests in flight, so their IDs must be consecutive, as a `Runner`'s do.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Subtree {
     root: String,
     edit: Option<Edit>,

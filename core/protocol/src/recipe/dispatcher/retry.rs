@@ -47,7 +47,7 @@ pub enum RetryEvent {
     Failed(Error, String),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum State {
     Idle,
     Listing,
@@ -60,7 +60,7 @@ enum State {
 
 /// One pass over the set-aside entries of a queue. It leaves an ephemeral znode until the session
 /// ends.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Retry {
     entries: String,
     failed_entries: String,

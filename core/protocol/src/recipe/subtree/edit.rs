@@ -59,7 +59,7 @@ impl Edit {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Editor {
     edit: Edit,
     /// The paths that are left, the next one last.

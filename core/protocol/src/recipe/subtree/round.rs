@@ -8,7 +8,7 @@ use crate::recipe::steps::Out;
 use crate::request::Request;
 
 /// Each request comes with a note on what it is for.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Round<T> {
     notes: Vec<T>,
     outcomes: Vec<(u64, Outcome)>,

@@ -50,7 +50,7 @@ pub struct Found {
 /// The znodes, or an error and the path that it is about.
 pub(super) type Walked = Result<Vec<Found>, (Error, String)>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Walker {
     walk: Walk,
     /// The root is first. Each znode has the indexes of its children, and is `None` once deleted.
