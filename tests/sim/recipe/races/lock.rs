@@ -70,7 +70,7 @@ impl<R: Recipe<Event: Clone + Debug> + Clone + Debug> Scenario for Contenders<R>
         any(&mut self.clients)
     }
 
-    /// Every edit among three contenders would take too long, so they only lose the first place.
+    /// With three contenders, all edits would take too long, so the operator deletes only the first.
     fn includes(&self, edit: &Edit) -> bool {
         self.clients.len() < 3
             || edit.action == Action::Delete && edit.path.ends_with("__0000000000")
@@ -105,6 +105,10 @@ impl<R: Recipe<Event: Clone + Debug> + Clone + Debug> Scenario for Contenders<R>
             *is_served |= is_holding(client.recipe());
         }
         if let Some(sender) = step.sender {
+            if let Some(path) = self.clients[sender].recipe().held_znode() {
+                let znode = step.after.get(&path);
+                assert!(znode.is_some(), "it holds the lock without a znode");
+            }
             for znode in step.deleted() {
                 let name = format!("{sender:032x}");
                 assert!(znode.name().starts_with(&name), "it has deleted a rival");
