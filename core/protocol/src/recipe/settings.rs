@@ -230,8 +230,8 @@ pub enum Written {
     /// The update may or may not have been applied: the reply was lost, and other clients have
     /// updated the settings since.
     Unknown,
-    /// The server returned an error, or the root holds other data (`BadArguments`). Nothing was
-    /// changed.
+    /// The server returned an error, or `BadArguments` because the root holds other data or a key
+    /// has a slash. Nothing was changed.
     Failed(Error),
 }
 
@@ -328,6 +328,10 @@ impl Writer {
         let Some(update) = self.updates.front() else {
             return self.begin(out);
         };
+        // Such a key is never among the children, so its creation would be repeated for ever.
+        if update.values.keys().any(|key| key.contains('/')) {
+            return self.end(Written::Failed(Error::BadArguments), out);
+        }
         if update
             .version
             .is_some_and(|wanted| wanted != settings.version)

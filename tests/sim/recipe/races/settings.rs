@@ -59,7 +59,10 @@ impl Writers {
                     assert_eq!(*written, Written::Outdated { version });
                     assert!(update.version.is_some_and(|wanted| wanted != version));
                 }
-                _ => assert!(step.is_edited, "{written:?} has no cause"),
+                _ => {
+                    let has_slash = update.values.keys().any(|key| key.contains('/'));
+                    assert!(step.is_edited || has_slash, "{written:?} has no cause");
+                }
             }
         }
         assert_eq!(step.after.values(PATH), expected);
@@ -156,4 +159,12 @@ fn settings_beyond_a_page_are_updated_like_others() {
     let writers = Writers::new(&[update(Some(1), "x"), update(None, "y")]);
     let setup = settings(&"0".repeat(REQUEST_BYTES - 128));
     explore(writers, &setup, 1, &["Outdated", "MultiRead"]);
+}
+
+#[test]
+fn a_key_with_a_slash_is_refused() {
+    let mut update = update(None, "x");
+    update.values.insert("d/e".into(), Some("x".into()));
+    let expected = ["Failed(BadArguments)"];
+    explore(Writers::new(&[update]), &settings("0"), 0, &expected);
 }
