@@ -70,7 +70,7 @@ impl<R: Recipe<Event: Clone + Debug> + Clone + Debug> Scenario for Contenders<R>
         any(&mut self.clients)
     }
 
-    /// With three contenders, all edits would take too long, so the operator deletes only the first.
+    /// With three contenders, the operator only deletes the first. All edits would take too long.
     fn includes(&self, edit: &Edit) -> bool {
         self.clients.len() < 3
             || edit.action == Action::Delete && edit.path.ends_with("__0000000000")
