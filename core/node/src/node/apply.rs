@@ -229,6 +229,9 @@ impl Node {
         if replica.config.has_planted_bug(Flaw::WritesRunAgain) {
             replica.machine.sessions.expect_number(session, number);
         }
+        if replica.config.has_planted_bug(Flaw::RepeatsRunAgain) && write.once.is_some() {
+            replica.machine.sessions.forget_answers(session);
+        }
         let Some(author) = replica.known_identities.last() else {
             return;
         };

@@ -16,8 +16,8 @@ use crate::base::time::Time;
 use crate::config::{Flaw, LARGE_REPLY_CACHE_LEVEL, SALTED_PASSWORDS_LEVEL, SESSIONLESS_LEVEL};
 use crate::members::Configuration;
 use crate::request::{
-    self, Acl, Error, Expected, Identity, List, Listed, Once, Op, Password, Read, ReadKind,
-    ReplyCache, Response,
+    self, Acl, Error, Expected, Identity, List, Listed, Op, Password, Read, ReadKind, ReplyCache,
+    Response,
 };
 use crate::service::acl;
 use crate::service::command::{
@@ -27,7 +27,7 @@ use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{self, Facts, Record, Tree};
-use crate::service::znode_write::{ZnodeOps, ZnodeWrite};
+use crate::service::znode_write::{Numbers, ZnodeOps, ZnodeWrite};
 
 mod cleaning;
 mod cost;
@@ -88,7 +88,7 @@ pub(crate) struct Constants {
 enum Write<'a> {
     Plain(&'a WriteRequest),
     /// Operations borrowed from the log, and memory for the path of their first change.
-    Borrowed(&'a ZnodeOps<'a>, String),
+    Borrowed(&'a ZnodeWrite<'a>, String),
 }
 
 impl Machine {
@@ -154,7 +154,7 @@ impl Machine {
         spare: String,
     ) -> Applied {
         let attachment = (write.session, write.epoch, write.number);
-        let write = Write::Borrowed(&write.ops, spare);
+        let write = Write::Borrowed(write, spare);
         self.write(moment, attachment, ids, write, changes)
     }
 
@@ -611,14 +611,14 @@ impl Machine {
             return Applied::Nothing;
         }
         let result = match write {
-            Write::Borrowed(ops, spare) => {
-                let mut transaction = self.transaction(moment, session, ids, changes);
+            Write::Borrowed(write, spare) => self.once(session, write.once, |machine| {
+                let mut transaction = machine.transaction(moment, session, ids, changes);
                 transaction.spare = spare;
-                match ops {
+                match &write.ops {
                     ZnodeOps::One(op) => transaction.znode_op(op),
                     ZnodeOps::Multi(ops) => Ok(transaction.znode_multi(ops)),
                 }
-            }
+            }),
             Write::Plain(WriteRequest::Op(op)) => {
                 self.transaction(moment, session, ids, changes).op(op)
             }
@@ -626,7 +626,14 @@ impl Machine {
                 Ok(self.transaction(moment, session, ids, changes).multi(ops))
             }
             Write::Plain(WriteRequest::Once(once)) => {
-                self.once(moment, session, ids, once, changes)
+                let (number, answered) = (once.number, once.answered);
+                self.once(session, Some(Numbers { number, answered }), |machine| {
+                    let transaction = machine.transaction(moment, session, ids, changes);
+                    match &once.change {
+                        request::Change::One(op) => transaction.op(op),
+                        request::Change::All(ops) => Ok(transaction.multi(ops)),
+                    }
+                })
             }
             Write::Plain(WriteRequest::Close) => {
                 self.end(moment, session, changes);
@@ -694,24 +701,21 @@ impl Machine {
         Applied::Nothing
     }
 
-    /// Runs a numbered change, or repeats its first result.
+    /// Runs a change. If it is numbered and has run before, repeats its first result instead.
     fn once(
         &mut self,
-        moment: (Index, u64),
         session: SessionId,
-        ids: &[Identity],
-        once: &Once,
-        changes: &mut Vec<Change>,
+        numbers: Option<Numbers>,
+        run: impl FnOnce(&mut Self) -> Result<Response, Error>,
     ) -> Result<Response, Error> {
-        match self.sessions.recall(session, once.number, once.answered) {
+        let Some(Numbers { number, answered }) = numbers else {
+            return run(self);
+        };
+        match self.sessions.recall(session, number, answered) {
             Recall::Answered(result) => result,
             Recall::Forgotten => Err(Error::OutcomeUnknown),
             Recall::New => {
-                let transaction = self.transaction(moment, session, ids, changes);
-                let result = match &once.change {
-                    request::Change::One(op) => transaction.op(op),
-                    request::Change::All(ops) => Ok(transaction.multi(ops)),
-                };
+                let result = run(self);
                 let cache = if Flaw::WritesOutrunReplies.is(self.tree.flaw) {
                     ReplyCache::SMALL
                 } else {

@@ -173,7 +173,7 @@ impl Sessions {
         }
     }
 
-    /// Brings the hash of the session of the last write up to date, before the sessions change in
+    /// Brings the hash of the last changed session up to date, before the sessions change in
     /// another way.
     fn hash_last(&mut self) {
         if mem::take(&mut self.is_hash_old) {
@@ -344,24 +344,14 @@ impl Sessions {
 
     /// Whether the write with this number may run. If so, the next write must have the next number.
     pub(crate) fn begin_write(&mut self, id: SessionId, epoch: Index, number: u64) -> bool {
-        let last = self.live.at(self.last_found);
-        let found = match last.filter(|last| last.id == id) {
-            Some(last) => Some((self.last_found, last)),
-            None => self.live.find(key(id)),
-        };
-        let Some((place, live)) = found else {
+        let Some((position, live)) = self.find(id) else {
             return false;
         };
         if live.session.epoch != epoch || live.session.next_number != number || self.is_revoked(id)
         {
             return false;
         }
-        if place != self.last_found {
-            self.hash_last();
-        }
-        (self.last_found, self.is_hash_old) = (place, true);
-        self.live
-            .update(place, |live| live.session.next_number += 1);
+        self.change_at(position, |live| live.session.next_number += 1);
         true
     }
 
@@ -375,15 +365,28 @@ impl Sessions {
         self.reply_bytes -= live.reply_bytes();
     }
 
+    fn find(&self, id: SessionId) -> Option<(Position, &Live)> {
+        match self.live.at(self.last_found) {
+            Some(last) if last.id == id => Some((self.last_found, last)),
+            _ => self.live.find(key(id)),
+        }
+    }
+
     fn change_live<R>(&mut self, id: SessionId, change: impl FnOnce(&mut Live) -> R) -> Option<R> {
-        self.hash_last();
-        let live = self.live.get_mut(key(id))?;
-        self.reply_bytes -= live.reply_bytes();
-        let result = change(live);
-        self.reply_bytes += live.reply_bytes();
-        self.digest = live.hashed_again(self.digest);
-        live.hash = digest(live);
+        let (position, live) = self.find(id)?;
+        let before = live.reply_bytes();
+        let (result, after) = self.change_at(position, |live| (change(live), live.reply_bytes()));
+        self.reply_bytes = self.reply_bytes - before + after;
         Some(result)
+    }
+
+    /// Changes a session, and leaves its hash stale until another one changes.
+    fn change_at<R>(&mut self, position: Position, change: impl FnOnce(&mut Live) -> R) -> R {
+        if position != self.last_found {
+            self.hash_last();
+        }
+        (self.last_found, self.is_hash_old) = (position, true);
+        self.live.update(position, change)
     }
 }
 

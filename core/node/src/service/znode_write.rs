@@ -19,10 +19,18 @@ pub(crate) struct ZnodeWrite<'a> {
     pub(crate) number: u64,
     /// The encoded identities of the client.
     pub(crate) ids: &'a [u8],
+    pub(crate) once: Option<Numbers>,
     pub(crate) ops: ZnodeOps<'a>,
 }
 
-/// The first two variants of `WriteRequest`, borrowed.
+/// A `Once` without its change.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Numbers {
+    pub(crate) number: u64,
+    pub(crate) answered: u64,
+}
+
+/// The first two variants of `WriteRequest`, or the change of a `Once`, borrowed.
 #[derive(Deserialize, PartialEq, Debug)]
 pub(crate) enum ZnodeOps<'a> {
     One(#[serde(borrow)] ZnodeOp<'a>),

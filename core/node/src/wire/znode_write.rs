@@ -16,12 +16,13 @@ use crate::base::id::{Index, SessionId};
 use crate::base::varint::Reader;
 use crate::request::Identity;
 use crate::service::command::WriteRequest;
-use crate::service::znode_write::{ZnodeOp, ZnodeOps, ZnodeWrite};
+use crate::service::znode_write::{Numbers, ZnodeOp, ZnodeOps, ZnodeWrite};
 
-/// The variant indexes of `LogCommand::Write`, `WriteRequest::Op`, `Op::Create` and `Op::Delete`,
-/// which postcard writes first.
+/// The variant indexes of `LogCommand::Write`, `WriteRequest::Op`, `WriteRequest::Once`,
+/// `Op::Create` and `Op::Delete`, which postcard writes first.
 const WRITE: u8 = 3;
 const OP: u8 = 0;
+const ONCE: u8 = 4;
 const CREATE: u8 = 0;
 const DELETE: u8 = 1;
 
@@ -38,7 +39,8 @@ const HEADER_BYTES: usize = 32;
 /// The identities are found, but not checked.
 pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     let ([session, epoch, number], ids, request) = split(bytes)?;
-    let (ops, []) = postcard::take_from_bytes::<ZnodeOps<'_>>(request).ok()? else {
+    let (once, change) = split_once(request)?;
+    let (ops, []) = postcard::take_from_bytes::<ZnodeOps<'_>>(change).ok()? else {
         return None;
     };
     // A new ACL fires no watch, so `explain` learns of it only from the whole command.
@@ -51,6 +53,7 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
         epoch: Index(epoch),
         number,
         ids,
+        once,
         ops,
     })
 }
@@ -58,7 +61,7 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
 /// The path of a command with a single operation, and whether that changes the parent too. The
 /// rest is not decoded.
 pub(crate) fn written_path(bytes: &[u8]) -> Option<(&str, bool)> {
-    let [OP, op @ ..] = split(bytes)?.2 else {
+    let [OP, op @ ..] = split_once(split(bytes)?.2)?.1 else {
         return None;
     };
     let (kind, path) = postcard::from_bytes(op).ok()?;
@@ -81,6 +84,18 @@ fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
     }
     let ids = &from_ids[..from_ids.len() - reader.0.len()];
     Some(([session, epoch, number], ids, reader.0))
+}
+
+/// The numbers of a request that takes effect once, and the rest of it. That is encoded like a
+/// request without numbers.
+#[inline]
+fn split_once(request: &[u8]) -> Option<(Option<Numbers>, &[u8])> {
+    let [ONCE, rest @ ..] = request else {
+        return Some((None, request));
+    };
+    let mut reader = Reader(rest);
+    let (number, answered) = (reader.number()?, reader.number()?);
+    Some((Some(Numbers { number, answered }), reader.0))
 }
 
 /// Reads the identities that [`read_znode_write`] has found.
@@ -129,7 +144,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::request::{Acl, CreateMode, Op};
+    use crate::request::{Acl, Change, CreateMode, Once, Op};
     use crate::service::command::LogCommand;
     use crate::wire::{decode_log_command, encode_log_command};
 
@@ -174,11 +189,23 @@ mod tests {
         ]
     }
 
-    fn requests() -> impl Strategy<Value = WriteRequest> {
+    fn changes() -> impl Strategy<Value = Change> {
         prop_oneof![
-            ops().prop_map(WriteRequest::Op),
-            proptest::collection::vec(ops(), 0..4).prop_map(WriteRequest::Multi),
+            ops().prop_map(Change::One),
+            proptest::collection::vec(ops(), 0..4).prop_map(Change::All),
         ]
+    }
+
+    fn request_of(change: Change, once: Option<Numbers>) -> WriteRequest {
+        match (change, once) {
+            (Change::One(op), None) => WriteRequest::Op(op),
+            (Change::All(ops), None) => WriteRequest::Multi(ops),
+            (change, Some(Numbers { number, answered })) => WriteRequest::Once(Once {
+                number,
+                answered,
+                change,
+            }),
+        }
     }
 
     #[test]
@@ -208,12 +235,15 @@ mod tests {
 
         #[test]
         fn borrowed_and_owned_commands_have_the_same_bytes(
-            request in requests(),
+            change in changes(),
+            once in any::<Option<(u64, u64)>>(),
             number in any::<u64>(),
             names in proptest::collection::vec("\\PC{0,9}", 0..4),
             cut in any::<prop::sample::Index>(),
         ) {
             let ids: Vec<Identity> = names.into_iter().map(|id| Identity { scheme: "ip".into(), id }).collect();
+            let once = once.map(|(number, answered)| Numbers { number, answered });
+            let request = request_of(change.clone(), once);
             let (session, epoch) = (SessionId(number / 3), Index(number / 2));
             let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, &mut BytesMut::new());
             let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request: request.clone() };
@@ -223,20 +253,20 @@ mod tests {
                 Some(write) => {
                     prop_assert_eq!((write.session, write.epoch, write.number), (session, epoch, number));
                     prop_assert_eq!(read_identities(write.ids), Some(ids));
-                    let expected = match &request {
-                        WriteRequest::Op(op) => ZnodeOps::One(op.into()),
-                        _ => ZnodeOps::Multi(request.operations().iter().map(ZnodeOp::from).collect()),
+                    let expected = match &change {
+                        Change::One(op) => ZnodeOps::One(op.into()),
+                        Change::All(ops) => ZnodeOps::Multi(ops.iter().map(ZnodeOp::from).collect()),
                     };
-                    prop_assert_eq!(write.ops, expected);
+                    prop_assert_eq!((write.once, write.ops), (once, expected));
                 }
                 None => {
                     let sets_acl = request.operations().iter().any(|op| matches!(op, Op::SetAcl { .. }));
                     prop_assert!(sets_acl);
                 }
             }
-            let single = match &request {
-                WriteRequest::Op(op) => Some((op.path(), ZnodeOp::from(op).child().is_some())),
-                _ => None,
+            let single = match &change {
+                Change::One(op) => Some((op.path(), ZnodeOp::from(op).child().is_some())),
+                Change::All(_) => None,
             };
             prop_assert_eq!(written_path(&bytes), single);
             // Input that one decoder rejects must be rejected by the other too.
