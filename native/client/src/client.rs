@@ -23,18 +23,7 @@ use crate::task::{Asker, Attachment, Order, Setback, Task, Trial, next_id};
 /// Time that closing a session has, before it is left to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
 
-/// A server with default settings closes the connection on a longer request, without a reply.
-const LONG_DATA_BYTES: usize = 4 << 20;
-
-fn why_silent(request: &Request) -> &'static str {
-    let ops = request.ops().unwrap_or_default();
-    match ops.iter().map(Op::data_len).sum() {
-        ..LONG_DATA_BYTES => "the servers are not responding",
-        _ => {
-            "either the request far exceeds the servers' --request-bytes, or they are not responding"
-        }
-    }
-}
+const NO_REPLY: &str = "the servers are not responding";
 
 /// A handle to a session.
 ///
@@ -205,7 +194,7 @@ impl Client {
     /// # Errors
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends
     /// first, or if the client is closed.
-    pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
+    pub async fn call(&self, mut request: Request) -> Result<Reply, ClientError> {
         if matches!(request, Request::Auth { .. }) {
             self.attachment().protection.authenticate();
         }
@@ -216,17 +205,18 @@ impl Client {
         );
         loop {
             let (id, (sender, outcome)) = (next_id(), oneshot::channel());
-            let order = Order::Call(id, request.clone(), Asker::Call(sender));
+            let repeat = reads.then(|| request.clone());
+            let order = Order::Call(id, request, Asker::Call(sender));
             self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
                 Err(_) if self.withdraw(id).await => return Err(ClientError::NotSent),
-                Err(_) => return Err(ClientError::OutcomeUnknown(why_silent(&request))),
+                Err(_) => return Err(ClientError::OutcomeUnknown(NO_REPLY)),
                 Ok(Err(_)) => return Err(self.closed()),
                 Ok(Ok(Outcome::Answered(reply))) => return Ok(reply),
                 Ok(Ok(_)) if self.attachment().failure.is_some() => return Err(self.closed()),
                 Ok(Ok(Outcome::Unsent)) if self.attachment().is_gone => return Err(CLOSED),
                 Ok(Ok(Outcome::Unsent)) => return Err(ClientError::SessionExpired),
-                Ok(Ok(Outcome::Unknown)) if reads => {}
+                Ok(Ok(Outcome::Unknown)) if let Some(repeat) = repeat => request = repeat,
                 Ok(Ok(Outcome::Unknown)) => {
                     return Err(ClientError::OutcomeUnknown("the session has ended"));
                 }

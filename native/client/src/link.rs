@@ -35,6 +35,8 @@ pub(crate) enum Arrival {
     Part,
     /// The connection ended, or the server sent bytes that are no frame.
     End,
+    /// The server closed the connection because a request was too long.
+    TooLong,
     /// The connection could not be opened, or the server turned it away, for this reason.
     Unreachable(NoConnection),
 }
@@ -116,6 +118,9 @@ async fn carry(
                 Some(Ok(Message::Text(text))) => cause = Some(shortened(&text)),
                 Some(Ok(Message::Close(Some(close)))) if close.code == CloseCode::Again => {
                     return Arrival::Unreachable(NoConnection::Answered(shortened(&close.reason)));
+                }
+                Some(Ok(Message::Close(Some(close)))) if close.code == CloseCode::Size => {
+                    return Arrival::TooLong;
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => {
                     // The WebSocket library has queued the answer to a ping; the flush sends it.

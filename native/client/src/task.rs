@@ -33,6 +33,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(1);
 /// Frames that a connection may read ahead of the task.
 const ARRIVALS: usize = 256;
 
+const TOO_LONG: &str = "a server closed the connection because a request exceeded its size limit";
+
 /// The server and the session that handles show.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Attachment {
@@ -286,6 +288,11 @@ impl Task {
                 part_arrived(&mut self.core, now, link, &mut out);
                 return self.carry_out(out, false);
             }
+            // Every server would do the same with the resent request.
+            Arrival::TooLong => {
+                self.lock_attachment().failure = Some(TOO_LONG);
+                Input::Stop
+            }
             Arrival::End => Input::Ended { link, reason: None },
             Arrival::Unreachable(why) => {
                 self.unreachable = Some(why);
@@ -324,7 +331,8 @@ impl Task {
         self.update_lease();
         if self.core.is_gone() {
             let mut attachment = self.lock_attachment();
-            (attachment.is_gone, attachment.failure) = (true, self.core.failure());
+            attachment.is_gone = true;
+            attachment.failure = attachment.failure.or(self.core.failure());
         }
         for output in out {
             match output {
