@@ -96,12 +96,7 @@ pub fn main() -> ExitCode {
     // Arguments that are not valid UTF-8 go to clap, which reports the first of them.
     let words = std::env::args_os().map(std::ffi::OsString::into_string);
     let parsed = match words.collect::<Result<Vec<_>, _>>() {
-        Ok(words) => {
-            let words = behind_the_command(with_dashes(words), &Cli::command());
-            let matches =
-                with_help(without_empty_variables(Cli::command())).try_get_matches_from(words);
-            matches.and_then(|matches| Cli::from_arg_matches(&matches))
-        }
+        Ok(words) => parse(words),
         Err(_) => Cli::try_parse(),
     };
     let cli = match parsed {
@@ -171,6 +166,17 @@ pub fn main() -> ExitCode {
     };
     print::flush();
     code
+}
+
+fn parse(words: Vec<String>) -> Result<Cli, clap::Error> {
+    // Building the parser of every command takes longer than a whole `get`.
+    let parser = match words.get(1).and_then(|name| Online::find(name)) {
+        Some(command) => clap::Command::new("otterkeeper").subcommand(command),
+        None => Cli::command(),
+    };
+    let words = behind_the_command(with_dashes(words), &parser);
+    let matches = with_help(without_empty_variables(parser)).try_get_matches_from(words)?;
+    Cli::from_arg_matches(&matches)
 }
 
 /// Treats empty environment variables as unset, because container templates often leave variables

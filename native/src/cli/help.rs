@@ -98,7 +98,10 @@ pub(crate) fn with_help(root: Command) -> Command {
     root.after_help(list)
         .help_template("{about-with-newline}\n{usage-heading} {usage}{after-help}")
         .mut_subcommands(|command| with_examples("", with_paths_explained(command)))
-        .mut_subcommand("serve", with_short_summary)
+        .mut_subcommands(|command| match command.get_name() {
+            "serve" => with_short_summary(command),
+            _ => command,
+        })
 }
 
 /// Keeps `serve -h` to what a first cluster needs.

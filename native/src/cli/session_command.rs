@@ -156,26 +156,38 @@ pub(crate) struct Online {
     pub(crate) command: SessionCommand,
 }
 
+impl Online {
+    /// The command with this name or alias, without the cost of adding options to all the others.
+    pub(crate) fn find(name: &str) -> Option<Command> {
+        session_commands().find_subcommand(name).map(with_remote)
+    }
+}
+
+fn session_commands() -> Command {
+    SessionCommand::augment_subcommands(Command::new("commands"))
+}
+
+/// Adds the options for the connection and the output.
+fn with_remote(command: &Command) -> Command {
+    // The help text is the command's, not that of `Remote`.
+    let own = |text: Option<&StyledStr>| match text {
+        Some(text) => Resettable::Value(text.clone()),
+        None => Resettable::Reset,
+    };
+    let online = Remote::augment_args(command.clone())
+        .about(own(command.get_about()))
+        .long_about(own(command.get_long_about()));
+    if command.get_name() == "export" {
+        // Its -o names a file.
+        online.mut_arg("format", |format| format.short(None))
+    } else {
+        online
+    }
+}
+
 impl Subcommand for Online {
     fn augment_subcommands(cmd: Command) -> Command {
-        let commands = SessionCommand::augment_subcommands(Command::new("commands"));
-        let online = commands.get_subcommands().cloned().map(|command| {
-            // The help text is the command's, not that of `Remote`.
-            let own = |text: Option<&StyledStr>| match text {
-                Some(text) => Resettable::Value(text.clone()),
-                None => Resettable::Reset,
-            };
-            let (short, long) = (own(command.get_about()), own(command.get_long_about()));
-            let has_file = command.get_name() == "export";
-            let command = Remote::augment_args(command).about(short).long_about(long);
-            if has_file {
-                // Its -o names a file.
-                command.mut_arg("format", |format| format.short(None))
-            } else {
-                command
-            }
-        });
-        cmd.subcommands(online)
+        cmd.subcommands(session_commands().get_subcommands().map(with_remote))
     }
 
     fn augment_subcommands_for_update(cmd: Command) -> Command {
