@@ -47,7 +47,7 @@ fn pack_for(repository: Option<&str>) -> Result<PathBuf> {
         "--profile=page",
     ];
     Toolchain::find(toolchain::PAGE)?
-        .build_small("compile the npm package", toolchain::PAGE, &crates)
+        .build_small("compile the npm package", "", &crates)
         .run()?;
 
     let (source, package) = (

@@ -30,6 +30,12 @@ const BROWSER_FEATURES: [&str; 8] = [
     "--enable-sign-ext",
 ];
 
+/// LLVM inlines a function that has only one caller, almost whatever its size. It then no longer
+/// resembles the other instances of its generic code, and the page compresses 5 % worse. That bonus
+/// has no option, so these multiply every other cost and the threshold by 100.
+const LESS_INLINING: &str = "-Cllvm-args=-inline-instr-cost=500 \
+    -Cllvm-args=-inline-call-penalty=2500 -Cllvm-args=-inline-threshold=500";
+
 /// The page's module, as `page-bind` names it.
 pub(crate) const MODULE: &str = "otterkeeper_bg.wasm";
 
@@ -44,7 +50,7 @@ pub(crate) const DRAFT: [&str; 3] = [
 pub(crate) fn optimised() -> Result<PathBuf> {
     let arguments = ["-p", "otterkeeper-web", "--profile", "page"];
     Toolchain::find(toolchain::PAGE)?
-        .build_small("compile the page", toolchain::PAGE, &arguments)
+        .build_small("compile the page", LESS_INLINING, &arguments)
         .run()?;
     let (wasm_opt, esbuild) = (install::wasm_opt(), install::esbuild());
     let module = compiled("page");

@@ -100,9 +100,9 @@ impl Toolchain {
     /// panic, which takes a twelfth of the page. So a panic in the page has no message; the link
     /// that the page then shows opens the run, and `otterkeeper replay` panics with a message when
     /// it plays the script that is exported there.
-    pub(crate) fn build_small(self, what: &str, target: &str, arguments: &[&str]) -> Step {
+    pub(crate) fn build_small(self, what: &str, flags: &str, arguments: &[&str]) -> Step {
         let std = "std,panic_abort";
-        let step = self.build(what, target, std, arguments);
+        let step = self.build(what, PAGE, std, arguments);
         let step = match self {
             Self::Debian => step,
             Self::Installed if has_source() => step
@@ -112,7 +112,7 @@ impl Toolchain {
         };
         step.env(
             "CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS",
-            "-Zunstable-options -Cpanic=immediate-abort",
+            format!("-Zunstable-options -Cpanic=immediate-abort {flags}"),
         )
         .args(&["-Zbuild-std-features=optimize_for_size"])
     }
