@@ -1,11 +1,8 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
 //! safety phase runs them under load, with some well-timed ones (`targeted_faults`). Then
 //! everything is healed, and the cluster must work again (`heal`). Half of the seeds end with a
-//! `fault_phase`, such as a fault that is never repaired. A quarter go on to overload a second
-//! cluster (`load`), and a quarter follow one from empty disks on (`lifecycle`). Some run one short
-//! of memory or disk space (`exhaustion`), one whose clients use the whole API (`api`), one that
-//! changes its leader or its members on `slow_disks`, or one with leader `priorities`. `reached`
-//! counts the situations that came up.
+//! `fault_phase`, such as a fault that is never repaired. Most then continue with other `worlds`.
+//! `reached` counts the situations that came up.
 
 mod api;
 mod arrivals;
@@ -23,6 +20,7 @@ mod reached;
 mod refusals;
 mod slow_disks;
 mod targeted_faults;
+mod worlds;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -38,7 +36,7 @@ use otterkeeper_node::internal::InputKinds;
 
 use self::fault_phase::{FaultPhase, FaultPhaseKind};
 use self::heal::heal;
-use self::lifecycle::{Episode, simulate_episode};
+use self::phase::SeedRun;
 use self::reached::count;
 use self::targeted_faults::TargetedFaults;
 use super::hash::mix;
@@ -162,16 +160,8 @@ struct Gathered {
 /// Runs a seed.
 #[must_use]
 pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
-    run(seed, options, None)
-}
-
-/// Runs a seed, and plants `flaw` once the cluster has started.
-pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedOutcome {
     let (config, mut plan) = plan_seed(seed, options);
     let mut sim = Sim::launch(config, seed);
-    if let Some(flaw) = flaw {
-        sim.plant(flaw);
-    }
     let mut rng = Rng::stream(seed, 16);
     let level = sim.settings().level.max(OLDEST_LEVEL);
     // An operator's raise may also meet the leader's own.
@@ -213,61 +203,21 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
             failure = FaultPhase::run(&mut sim, &mut gathered, rng, kind, &mut plan);
         }
     }
-    let mut sent = sim.sent;
-    let is_usual = options.profile == Profile::Mixed && options.planted.is_none_or(needs_load);
-    if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
-        // The events so far are of another cluster.
+    let mut run = SeedRun {
+        seed,
+        planted: options.planted,
+        plan,
+        sent: sim.sent,
+        hard_paths: sim.hard_paths,
+    };
+    if failure.is_none() && options.profile == Profile::Mixed && options.checks {
+        failure = worlds::drawn(seed, options.planted).find_map(|world| (world.run)(&mut run));
+        // The last events are of the first cluster, which has not failed.
         gathered.last.clear();
-        failure = load::run(seed, sim.flaw, None, (&mut plan, &mut sent));
-    }
-    let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_exhaustion);
-    if failure.is_none() && is_short && options.checks && Rng::stream(seed, 23).chance(150) {
-        gathered.last.clear();
-        failure = exhaustion::run(seed, sim.flaw, None, (&mut plan, &mut sent));
-    }
-    let refuses = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_refusals);
-    if failure.is_none() && refuses && options.checks && Rng::stream(seed, 98).chance(250) {
-        gathered.last.clear();
-        failure = refusals::run(seed, sim.flaw, (&mut plan, &mut sent));
-    }
-    let mut hard_paths = sim.hard_paths;
-    let uses_api = options.profile == Profile::Mixed && sim.flaw.is_none();
-    if failure.is_none() && uses_api && options.checks && Rng::stream(seed, 107).chance(300) {
-        gathered.last.clear();
-        failure = api::run(seed, (&mut plan, &mut sent), &mut hard_paths);
-    }
-    let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_lifecycle);
-    if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
-        gathered.last.clear();
-        // In a whole life, only a rare sequence of events makes a cluster yield to an older one.
-        let lifecycle = if Rng::stream(seed, 24).chance(100) {
-            let episode = Episode::LostFounder(Span::from_ms(6_000));
-            simulate_episode(seed, episode, sim.flaw)
-        } else {
-            simulate_lifecycle(seed, sim.flaw)
-        };
-        plan += &format!(", then a new cluster{}", lifecycle.plan);
-        sent.add(lifecycle.sent);
-        failure = lifecycle.failure;
-    }
-    let floods = options.profile == Profile::Mixed && sim.flaw.is_none();
-    if failure.is_none() && floods && options.checks && Rng::stream(seed, 42).chance(100) {
-        gathered.last.clear();
-        failure = arrivals::run(seed, &mut plan);
-    }
-    let slows_disks = options.profile == Profile::Mixed && sim.flaw.is_none();
-    if failure.is_none() && slows_disks && options.checks && Rng::stream(seed, 60).chance(120) {
-        gathered.last.clear();
-        failure = slow_disks::run(seed, None, &mut plan);
-    }
-    let ranks_members = options.profile == Profile::Mixed && sim.flaw.is_none();
-    if failure.is_none() && ranks_members && options.checks && Rng::stream(seed, 63).chance(40) {
-        gathered.last.clear();
-        failure = priorities::run(seed, (&mut plan, &mut sent), &mut hard_paths);
     }
     SeedOutcome {
         seed,
-        plan,
+        plan: run.plan,
         events: sim.events(),
         time: sim.now().since(start),
         digest: sim.digest(),
@@ -278,39 +228,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         },
         failure,
         reached: gathered.reached,
-        hard_paths,
-        sent,
+        hard_paths: run.hard_paths,
+        sent: run.sent,
         interventions: faults,
         until,
         forgotten,
         trace: options.record.then(|| sim.call_trace()),
     }
-}
-
-/// Whether a flaw shows only in a whole life.
-fn needs_lifecycle(flaw: Flaw) -> bool {
-    (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
-        || (Flaw::StrangerAdmitted..=Flaw::CorruptMemoryServes).contains(&flaw)
-        || flaw == Flaw::SoleVoterNotMarked
-}
-
-/// Whether a flaw shows only when memory or disk space is scarce.
-fn needs_exhaustion(flaw: Flaw) -> bool {
-    (Flaw::SmallSnapshotCrawls..=Flaw::SmallVoterAdmitted).contains(&flaw)
-}
-
-/// Whether a flaw shows only when servers or an operator get in the way of recipes.
-const fn needs_refusals(flaw: Flaw) -> bool {
-    matches!(flaw, Flaw::ThrottlingEndsRecipe | Flaw::VerdictByName)
-}
-
-/// Whether a flaw shows only when a cluster is overloaded.
-fn needs_load(flaw: Flaw) -> bool {
-    (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
-        || matches!(
-            flaw,
-            Flaw::WaitingClientExpires | Flaw::ClosesReadersOnFullLink
-        )
 }
 
 /// Gives some members a version that supports only this level, unless the members change in this

@@ -17,21 +17,19 @@ mod user;
 mod watches;
 
 use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
-
-use otterkeeper_node::internal::InputKinds;
 
 use self::client::{Client, Habit, Library, World};
 use self::model::Model;
 use self::user::User;
+use super::phase::SeedRun;
 use super::{Failure, SeedOptions, first_violation, plan_seed, recover};
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::sim::verify::oracle::{Complaint, Verdict, broken};
 use crate::sim::world::host::AMPLE_SHARE;
-use crate::sim::{Faults, HardPaths, Property, Sim, SimSettings};
+use crate::sim::{Faults, Property, Sim, SimSettings};
 
 /// Long enough for a session to expire.
 const DURATION: Span = Span::from_ms(9_000);
@@ -47,26 +45,22 @@ const CLIENTS: [(User, Library, Habit); 8] = [
     (User::BOB, Library::Native, Habit::Sessionless),
 ];
 
-/// Runs a new cluster, and adds what came up to `sent` and `hard_paths`.
-pub(super) fn run(
-    seed: u64,
-    (plan, sent): (&mut String, &mut InputKinds),
-    hard_paths: &mut HardPaths,
-) -> Option<Failure> {
-    *plan += ", then the whole API";
+pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
+    let seed = seed_run.seed;
+    seed_run.plan += ", then the whole API";
     let mut rng = Rng::stream(seed, 108);
     let mut sim = Sim::launch(draw_cluster(&mut rng), seed);
     let mut world = World {
         sim: &mut sim,
         model: Model::new(),
         rng,
-        hard_paths,
+        hard_paths: &mut seed_run.hard_paths,
         newest: Index(0),
     };
     if let Err(Complaint(property, text)) = run_clients(&mut world) {
         sim.breach(property, text);
     }
-    sent.add(sim.sent);
+    seed_run.sent.add(sim.sent);
     first_violation(&sim).or_else(|| recover(&mut sim))
 }
 

@@ -10,6 +10,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::Failure;
+use super::phase::SeedRun;
 use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::sim::Property;
@@ -17,12 +18,12 @@ use crate::sim::Property;
 /// A guarantee that is broken, the time, and what contradicts it.
 type Violation = (Property, Time, String);
 
-/// Runs all parts under a small budget, and adds what it drew to `plan`.
-pub(super) fn run(seed: u64, plan: &mut String) -> Option<Failure> {
-    let rng = &mut Rng::stream(seed, 41);
+/// Runs all parts under a small budget.
+pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
+    let rng = &mut Rng::stream(seed_run.seed, 41);
     let share = rng.between(16, 24) << 20;
     let flood = port::Flood::draw(rng);
-    *plan += &format!(", then a port with {flood:?}");
+    seed_run.plan += &format!(", then a port with {flood:?}");
     let outcome = port::run(share, flood, rng)
         .and_then(|()| http::run(share, rng))
         .and_then(|()| downloads::run(share, rng));
@@ -41,8 +42,8 @@ mod tests {
     #[test]
     fn a_port_holds_under_every_kind_of_flood() {
         for seed in 0..40 {
-            let mut plan = String::new();
-            assert_eq!(run(seed, &mut plan), None, "seed {seed}{plan}");
+            let mut seed_run = SeedRun::new(seed, None);
+            assert_eq!(run(&mut seed_run), None, "seed {seed}{}", seed_run.plan);
         }
     }
 }

@@ -6,15 +6,13 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use bytes::Bytes;
-use otterkeeper_node::internal::InputKinds;
 use otterkeeper_node::lifecycle::ChangeCheck;
 
-use super::phase::Phase;
-use super::{Failure, Flow, Over, first_violation};
+use super::phase::{Phase, SeedRun};
+use super::{Failure, Flow, Over};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::Flaw;
 use crate::node::View;
 use crate::request::{CreateMode, Error, Op, Request};
 use crate::sim::world::host::AMPLE_SHARE;
@@ -48,13 +46,9 @@ struct Run {
     rng: Rng,
 }
 
-/// Runs the wanted kind, or else draws one, and adds its name to `plan`.
-pub(super) fn run(
-    seed: u64,
-    flaw: Option<Flaw>,
-    wanted: Option<Exhaustion>,
-    (plan, sent): (&mut String, &mut InputKinds),
-) -> Option<Failure> {
+/// Runs the wanted kind, or else draws one.
+pub(super) fn run(seed_run: &mut SeedRun, wanted: Option<Exhaustion>) -> Option<Failure> {
+    let seed = seed_run.seed;
     let mut rng = Rng::stream(seed, 22);
     let kind = wanted.unwrap_or(match rng.below(20) {
         0..5 => Exhaustion::SlowSnapshot,
@@ -63,9 +57,9 @@ pub(super) fn run(
         17..19 => Exhaustion::QuietServer,
         _ => Exhaustion::LongLog,
     });
-    *plan += &format!(", then a cluster with scarce resources: {kind:?}");
+    seed_run.plan += &format!(", then a cluster with scarce resources: {kind:?}");
     let mut settings = SimSettings::as_shipped(3);
-    (settings.log, settings.planted) = (false, flaw);
+    (settings.log, settings.planted) = (false, seed_run.planted);
     settings.link = LinkProfile::new(0, 2);
     settings.shares = vec![16 * AMPLE_SHARE];
     match kind {
@@ -93,15 +87,18 @@ pub(super) fn run(
         sim: Sim::launch(settings, seed),
         rng,
     };
-    let (Ok(()) | Err(Over)) = run.open_clients().and_then(|()| match kind {
-        Exhaustion::SlowSnapshot => run.save_slowly(),
-        Exhaustion::FullDisks => run.fill_disks(),
-        Exhaustion::SmallVoter => run.add_small_voter(),
-        Exhaustion::QuietServer => run.snapshot_early(24, None),
-        Exhaustion::LongLog => run.snapshot_early(340, Some(64 << 20)),
+    let failure = run.run_script(|run| {
+        run.open_clients()?;
+        match kind {
+            Exhaustion::SlowSnapshot => run.save_slowly(),
+            Exhaustion::FullDisks => run.fill_disks(),
+            Exhaustion::SmallVoter => run.add_small_voter(),
+            Exhaustion::QuietServer => run.snapshot_early(24, None),
+            Exhaustion::LongLog => run.snapshot_early(340, Some(64 << 20)),
+        }
     });
-    sent.add(run.sim.sent);
-    first_violation(&run.sim)
+    seed_run.sent.add(run.sim.sent);
+    failure
 }
 
 impl Run {
@@ -321,18 +318,10 @@ impl Run {
 }
 
 impl Phase for Run {
-    type State = Sim;
-
-    fn state(&self) -> &Sim {
-        &self.sim
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         &mut self.sim
-    }
-
-    fn tick(&mut self) {
-        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
     }
 }
 

@@ -18,7 +18,7 @@ pub use self::lasting::Lasting;
 pub use self::trouble::Trouble;
 use super::phase::Phase;
 use super::reached::count;
-use super::{Failure, Flow, Gathered, Over, first_violation};
+use super::{Failure, Flow, Gathered, Over};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
@@ -95,8 +95,7 @@ impl<'a> FaultPhase<'a> {
             learners: Vec::new(),
             is_stranded: false,
         };
-        let (Ok(()) | Err(Over)) = fault_phase.draw_and_run(plan);
-        first_violation(fault_phase.sim)
+        fault_phase.run_script(|phase| phase.draw_and_run(plan))
     }
 
     fn draw_and_run(&mut self, plan: &mut String) -> Flow {
@@ -345,18 +344,13 @@ impl<'a> FaultPhase<'a> {
 }
 
 impl Phase for FaultPhase<'_> {
-    type State = Sim;
-
-    fn state(&self) -> &Sim {
-        self.sim
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         self.sim
     }
 
-    fn tick(&mut self) {
-        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+    fn after_tick(&mut self) {
         count(self.sim, self.gathered);
         self.keep_asking();
         let holders = self.sim.clients().filter(|view| view.attached);

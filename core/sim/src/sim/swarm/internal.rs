@@ -13,13 +13,14 @@ use super::heal::heal;
 pub use super::lifecycle::Episode;
 use super::lifecycle::simulate_episode;
 pub use super::load::Workload;
+use super::phase::SeedRun;
 use super::plan::OLD_DATA;
 use super::{Failure, Gathered, exhaustion, load, mix_versions, priorities, refusals, slow_disks};
 use crate::base::id::{Index, NodeId};
 use crate::base::rng::Rng;
 use crate::config::{FEATURE_LEVEL, Flaw, OLDEST_LEVEL};
 use crate::sim::world::host::AMPLE_SHARE;
-use crate::sim::{HardPaths, Sim, SimSettings};
+use crate::sim::{Sim, SimSettings};
 
 /// The part of a run to simulate. The seed still draws its details.
 #[derive(Clone, Copy, Debug)]
@@ -36,15 +37,15 @@ pub enum Part {
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
 #[must_use]
 pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failure> {
-    let unused = (&mut String::new(), &mut InputKinds::default());
+    let run = &mut SeedRun::new(seed, flaw);
     match part {
         Part::FaultPhase(kind) => simulate_fault_phase(seed, kind, flaw),
-        Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
+        Part::Load(workload) => load::run(run, Some(workload)),
         Part::Lifecycle(episode) => simulate_episode(seed, episode, flaw).failure,
-        Part::Exhaustion(kind) => exhaustion::run(seed, flaw, Some(kind), unused),
-        Part::Refusals => refusals::run(seed, flaw, unused),
-        Part::SlowDisks => slow_disks::run(seed, flaw, unused.0),
-        Part::Priorities => priorities::run(seed, unused, &mut HardPaths::default()),
+        Part::Exhaustion(kind) => exhaustion::run(run, Some(kind)),
+        Part::Refusals => refusals::run(run),
+        Part::SlowDisks => slow_disks::run(run),
+        Part::Priorities => priorities::run(run),
     }
 }
 

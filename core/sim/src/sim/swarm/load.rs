@@ -17,14 +17,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::internal::{InputKinds, fit_buffers};
+use otterkeeper_node::internal::fit_buffers;
 
 use self::client::Client;
 use self::link::{Link, length_of};
 use self::port::Port;
 pub use self::workload::Workload;
-use super::phase::Phase;
-use super::{Failure, Flow, Over, first_violation};
+use super::phase::{Phase, SeedRun};
+use super::{Failure, Flow, Over};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
 use crate::base::time::Span;
@@ -78,21 +78,17 @@ struct Load {
     term: Option<Term>,
 }
 
-/// Runs the wanted workload, or else draws one, and adds its name to `plan`.
-pub(super) fn run(
-    seed: u64,
-    flaw: Option<Flaw>,
-    wanted: Option<Workload>,
-    (plan, sent): (&mut String, &mut InputKinds),
-) -> Option<Failure> {
+/// Runs the wanted workload, or else draws one.
+pub(super) fn run(seed_run: &mut SeedRun, wanted: Option<Workload>) -> Option<Failure> {
+    let seed = seed_run.seed;
     let mut rng = Rng::stream(seed, 18);
     let drawn = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
     let workload = wanted.unwrap_or(drawn);
-    *plan += &format!(", then a cluster under load: {workload:?}");
-    let mut load = Load::new(seed, flaw, workload, rng);
-    let (Ok(()) | Err(Over)) = load.elect().and_then(|()| load.run(workload));
-    sent.add(load.sim.sent);
-    first_violation(&load.sim)
+    seed_run.plan += &format!(", then a cluster under load: {workload:?}");
+    let mut load = Load::new(seed, seed_run.planted, workload, rng);
+    let failure = load.run_script(|load| load.elect().and_then(|()| load.run(workload)));
+    seed_run.sent.add(load.sim.sent);
+    failure
 }
 
 /// The share of a memory budget, scaled. It is often the smallest that the workload fits into.
@@ -200,7 +196,7 @@ impl Load {
 
     /// Demands that the load does not delay something for longer than `limit`.
     fn within(&mut self, limit: Span, what: &str, holds: impl Fn(&Self) -> bool) -> Flow {
-        self.demand(Property::LoadHarmsNoOne, limit, what, holds)
+        self.demand_of_phase(Property::LoadHarmsNoOne, limit, what, |load| holds(load))
     }
 
     fn harm(&mut self, text: String) {
@@ -341,18 +337,13 @@ impl Load {
 }
 
 impl Phase for Load {
-    type State = Self;
-
-    fn state(&self) -> &Self {
-        self
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         &mut self.sim
     }
 
-    fn tick(&mut self) {
-        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+    fn after_tick(&mut self) {
         let now = self.sim.now();
         for host in &self.hosts {
             host.port.share_link(now, &mut self.clients);

@@ -1,27 +1,69 @@
-//! How the scripted phases of a run let time pass, and fail.
+//! The skeleton of every world: what it starts from, and how its script lets time pass and fails.
 
 use alloc::format;
 use alloc::string::String;
 
-use super::{Flow, Over};
+use otterkeeper_node::internal::InputKinds;
+
+use super::{Failure, Flow, Over, first_violation};
 use crate::base::time::Span;
-use crate::sim::{Property, Sim};
+use crate::config::Flaw;
+use crate::sim::{HardPaths, Property, Sim};
+
+/// A seed in progress: what a world starts from, and what it adds to the outcome.
+#[derive(Default)]
+pub(super) struct SeedRun {
+    pub(super) seed: u64,
+    pub(super) planted: Option<Flaw>,
+    pub(super) plan: String,
+    pub(super) sent: InputKinds,
+    pub(super) hard_paths: HardPaths,
+}
+
+impl SeedRun {
+    pub(super) fn new(seed: u64, planted: Option<Flaw>) -> Self {
+        Self {
+            seed,
+            planted,
+            ..Self::default()
+        }
+    }
+}
 
 pub(super) trait Phase {
-    /// What the conditions of this phase look at.
-    type State;
-
-    fn state(&self) -> &Self::State;
+    /// The time between two looks at a condition.
+    const TICK: Span;
 
     fn sim(&mut self) -> &mut Sim;
 
-    /// Runs the cluster, and whatever surrounds it, for the time between two looks at a condition.
-    fn tick(&mut self);
+    /// Runs whatever surrounds the cluster, and the phase's own checks.
+    fn after_tick(&mut self) {}
+
+    /// Runs a script, and returns the first violation.
+    fn run_script(&mut self, script: impl FnOnce(&mut Self) -> Flow) -> Option<Failure> {
+        let (Ok(()) | Err(Over)) = script(self);
+        first_violation(self.sim())
+    }
+
+    fn tick(&mut self) {
+        let sim = self.sim();
+        sim.run_until(sim.now() + Self::TICK, u64::MAX);
+        self.after_tick();
+    }
 
     /// Lets time pass until a condition holds. Returns false if it does not hold within `limit`.
-    fn wait(&mut self, limit: Span, holds: impl Fn(&Self::State) -> bool) -> Result<bool, Over> {
+    fn wait(&mut self, limit: Span, holds: impl Fn(&Sim) -> bool) -> Result<bool, Over> {
+        self.wait_for_phase(limit, |phase| holds(phase.sim()))
+    }
+
+    /// Like [`Self::wait`], for a condition that looks at more than the cluster.
+    fn wait_for_phase(
+        &mut self,
+        limit: Span,
+        holds: impl Fn(&mut Self) -> bool,
+    ) -> Result<bool, Over> {
         let until = self.sim().now() + limit;
-        while !holds(self.state()) {
+        while !holds(self) {
             if self.sim().now() >= until {
                 return Ok(false);
             }
@@ -44,9 +86,20 @@ pub(super) trait Phase {
         property: Property,
         limit: Span,
         what: &str,
-        holds: impl Fn(&Self::State) -> bool,
+        holds: impl Fn(&Sim) -> bool,
     ) -> Flow {
-        if self.wait(limit, holds)? {
+        self.demand_of_phase(property, limit, what, |phase| holds(phase.sim()))
+    }
+
+    /// Like [`Self::demand`], for a condition that looks at more than the cluster.
+    fn demand_of_phase(
+        &mut self,
+        property: Property,
+        limit: Span,
+        what: &str,
+        holds: impl Fn(&mut Self) -> bool,
+    ) -> Flow {
+        if self.wait_for_phase(limit, holds)? {
             return Ok(());
         }
         self.fail(property, format!("not within {} ms: {what}", limit.as_ms()))

@@ -6,10 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use otterkeeper_node::internal::InputKinds;
-
-use super::phase::Phase;
-use super::{Failure, Flow, Over, first_violation};
+use super::phase::{Phase, SeedRun};
+use super::{Failure, Flow};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
@@ -17,7 +15,7 @@ use crate::node::Note;
 use crate::raft::note::{Note as RaftNote, Role};
 use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{
-    EventDetail, HardPaths, LinkProfile, Property, Sim, SimAction, SimSettings, Workload, place_of,
+    EventDetail, LinkProfile, Property, Sim, SimAction, SimSettings, Workload, place_of,
 };
 
 const TICK: Span = Span::from_ms(50);
@@ -68,14 +66,11 @@ struct Run {
     handovers_after_a_wait: u64,
 }
 
-pub(super) fn run(
-    seed: u64,
-    (plan, sent): (&mut String, &mut InputKinds),
-    hard_paths: &mut HardPaths,
-) -> Option<Failure> {
+pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
+    let seed = seed_run.seed;
     let mut rng = Rng::stream(seed, 64);
     let size = if rng.chance(800) { 3 } else { 5 };
-    *plan += &format!(", then {size} members with leader priorities");
+    seed_run.plan += &format!(", then {size} members with leader priorities");
     let mut settings = SimSettings::as_shipped(size);
     settings.link = LinkProfile::new(0, 2);
     settings.shares = vec![16 * AMPLE_SHARE];
@@ -100,10 +95,10 @@ pub(super) fn run(
         histories: BTreeMap::new(),
         handovers_after_a_wait: 0,
     };
-    let (Ok(()) | Err(Over)) = run.play();
-    sent.add(run.sim.sent);
-    hard_paths.priority_handovers_after_a_wait += run.handovers_after_a_wait;
-    first_violation(&run.sim)
+    let failure = run.run_script(Run::play);
+    seed_run.sent.add(run.sim.sent);
+    seed_run.hard_paths.priority_handovers_after_a_wait += run.handovers_after_a_wait;
+    failure
 }
 
 impl Run {
@@ -281,18 +276,13 @@ impl History {
 }
 
 impl Phase for Run {
-    type State = Sim;
-
-    fn state(&self) -> &Sim {
-        &self.sim
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         &mut self.sim
     }
 
-    fn tick(&mut self) {
-        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+    fn after_tick(&mut self) {
         for event in self.sim.take_events() {
             if let EventDetail::Note {
                 node,

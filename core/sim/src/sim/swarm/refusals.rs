@@ -11,15 +11,14 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use otterkeeper_node::internal::{InputKinds, Verdict as JobVerdict, is_receipt};
+use otterkeeper_node::internal::{Verdict as JobVerdict, is_receipt};
 
 use self::audit::Audit;
-use super::phase::Phase;
-use super::{Failure, Flow, Over, first_violation};
+use super::phase::{Phase, SeedRun};
+use super::{Failure, Flow, Over};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::Flaw;
 use crate::node::NodeInput;
 use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
@@ -49,15 +48,11 @@ struct Run {
     throttled: Option<Request>,
 }
 
-/// Runs a new cluster, and adds its limits to `plan`.
-pub(super) fn run(
-    seed: u64,
-    flaw: Option<Flaw>,
-    (plan, sent): (&mut String, &mut InputKinds),
-) -> Option<Failure> {
+pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
+    let (seed, plan) = (seed_run.seed, &mut seed_run.plan);
     let mut rng = Rng::stream(seed, 99);
     let mut settings = SimSettings::as_shipped(3);
-    (settings.log, settings.planted) = (false, flaw);
+    (settings.log, settings.planted) = (false, seed_run.planted);
     *plan += ", then recipes with an operator";
     if rng.chance(600) {
         settings.node.requests_per_second = rng.between(15, 80) as u32;
@@ -73,9 +68,9 @@ pub(super) fn run(
         *plan += " and a full tree";
     }
     let mut run = Run::new(Sim::launch(settings, seed), rng);
-    let (Ok(()) | Err(Over)) = run.play(quota, fills_tree);
-    sent.add(run.sim.sent);
-    first_violation(&run.sim)
+    let failure = run.run_script(|run| run.play(quota, fills_tree));
+    seed_run.sent.add(run.sim.sent);
+    failure
 }
 
 impl Run {
@@ -408,11 +403,7 @@ impl Run {
 }
 
 impl Phase for Run {
-    type State = Sim;
-
-    fn state(&self) -> &Sim {
-        &self.sim
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         &mut self.sim
@@ -564,8 +555,7 @@ mod tests {
 
     #[test]
     fn a_party_that_enters_after_the_last_release_still_leaves() {
-        let unused = (&mut String::new(), &mut InputKinds::default());
-        assert_eq!(run(2_347_458_019_000_766, None, unused), None);
+        assert_eq!(run(&mut SeedRun::new(2_347_458_019_000_766, None)), None);
     }
 
     #[test]

@@ -1,16 +1,14 @@
 //! A busy cluster on slow disks, in which nothing else is wrong. A handover must succeed at the
 //! first attempt, and a joining member must copy one snapshot.
 
-use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use super::phase::Phase;
-use super::{Failure, Flow, Over, first_violation};
+use super::phase::{Phase, SeedRun};
+use super::{Failure, Flow, Over};
 use crate::base::id::{Index, NodeId};
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::Flaw;
 use crate::node::{Note, SnapshotStage, View};
 use crate::sim::verify::monitor::SLOW_ELECTION;
 use crate::sim::world::host::AMPLE_SHARE;
@@ -42,8 +40,8 @@ struct Run {
     copies: u32,
 }
 
-/// Draws an occasion, and adds its name to `plan`.
-pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Failure> {
+pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
+    let seed = seed_run.seed;
     let mut rng = Rng::stream(seed, 61);
     let occasion = match rng.below(10) {
         0..3 => Occasion::FullDisk,
@@ -54,9 +52,9 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
         _ => Occasion::Join,
     };
     let sync_ms = [600, 1_900, rng.between(100, 1_900)][rng.below(3) as usize];
-    *plan += &format!(", then a cluster with syncs of {sync_ms} ms: {occasion:?}");
+    seed_run.plan += &format!(", then a cluster with syncs of {sync_ms} ms: {occasion:?}");
     let mut settings = SimSettings::as_shipped(if rng.chance(700) { 3 } else { 5 });
-    (settings.log, settings.planted) = (occasion == Occasion::Join, flaw);
+    (settings.log, settings.planted) = (occasion == Occasion::Join, seed_run.planted);
     settings.link = LinkProfile::new(0, 2);
     settings.shares = vec![16 * AMPLE_SHARE];
     settings.workload = Some(Workload {
@@ -76,13 +74,13 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
         sync: Span::from_ms(sync_ms),
         copies: 0,
     };
-    let (Ok(()) | Err(Over)) = run
-        .pass(Span::from_ms(2_000))
-        .and_then(|()| match occasion {
+    run.run_script(|run| {
+        run.pass(Span::from_ms(2_000))?;
+        match occasion {
             Occasion::Join => run.join(),
             _ => run.hand_over(occasion),
-        });
-    first_violation(&run.sim)
+        }
+    })
 }
 
 impl Run {
@@ -225,18 +223,13 @@ fn has_settled(leader: View<'_>) -> bool {
 }
 
 impl Phase for Run {
-    type State = Sim;
-
-    fn state(&self) -> &Sim {
-        &self.sim
-    }
+    const TICK: Span = TICK;
 
     fn sim(&mut self) -> &mut Sim {
         &mut self.sim
     }
 
-    fn tick(&mut self) {
-        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+    fn after_tick(&mut self) {
         for event in self.sim.take_events() {
             if let EventDetail::Note {
                 node: JOINER,

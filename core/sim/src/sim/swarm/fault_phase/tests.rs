@@ -4,7 +4,7 @@ use super::*;
 use crate::config::Flaw;
 use crate::request::Error;
 use crate::sim::CallEnd;
-use crate::sim::swarm::recover;
+use crate::sim::swarm::{first_violation, recover};
 
 #[test]
 fn a_throttled_lock_request_is_repeated() {

@@ -525,7 +525,7 @@ impl Load {
             let applied = load.sim.node(far).map_or(0, |view| view.applied().0);
             load.sim.committed().0 - applied
         };
-        if self.wait(limit, |load| behind(load) < 20)? {
+        if self.wait_for_phase(limit, |load| behind(load) < 20)? {
             return Ok(());
         }
         let (entries, ms) = (behind(self), limit.as_ms());
