@@ -65,6 +65,9 @@ pub(crate) struct Contender {
     pending: VecDeque<Request>,
     token: Option<Index>,
     pub(crate) writes: u64,
+    /// When the last write was acknowledged, and the longest time between two.
+    wrote_at: Time,
+    longest_gap: Span,
     /// Lost connections, except those that a snapshot caused.
     pub(crate) disconnects: u64,
 }
@@ -116,6 +119,21 @@ impl Contender {
 
     pub(crate) fn orphan(&mut self) {
         self.is_orphan = self.session.0 != SessionId(0);
+    }
+
+    /// Forgets the gaps between the writes so far.
+    pub(crate) const fn reset_gaps(&mut self, now: Time) {
+        (self.wrote_at, self.longest_gap) = (now, Span(0));
+    }
+
+    /// The time since the last acknowledged write.
+    pub(crate) fn gap(&self, now: Time) -> Span {
+        now.since(self.wrote_at)
+    }
+
+    /// The longest time without an acknowledged write.
+    pub(crate) fn longest_gap(&self, now: Time) -> Span {
+        self.longest_gap.max(self.gap(now))
     }
 
     pub(crate) fn assign(&mut self, task: Task, now: Time) {
@@ -299,6 +317,7 @@ impl Contender {
                 Ok(Response::Created { .. } | Response::Stat(_)) | Err(Error::NodeExists),
             ) => {
                 self.writes += 1;
+                (self.longest_gap, self.wrote_at) = (self.longest_gap(world.now), world.now);
             }
             // The reply to an earlier attempt may have been lost, so the owner decides.
             (Task::Lock, Ok(Response::Created { .. }) | Err(Error::NodeExists)) => {
@@ -346,6 +365,8 @@ impl Sim {
             pending: VecDeque::new(),
             token: None,
             writes: 0,
+            wrote_at: self.now,
+            longest_gap: Span(0),
             disconnects: 0,
         });
     }

@@ -88,6 +88,8 @@ impl FaultPhase<'_> {
         let waiter = &self.sim.contenders[WAITER];
         let is_bystander = waiter.member().is_some_and(|id| id != victim);
         let disconnects = waiter.disconnects;
+        // Some faults take time to start. A removal, for one, includes the election that follows.
+        self.sim.contenders[WRITER].reset_gaps(self.sim.now);
         let sync = self.inflict(fault, victim)?;
         let dead = self.kill_workers();
         let is_slow = fault.slows_all();
@@ -95,7 +97,7 @@ impl FaultPhase<'_> {
         // A new leader commits its first entry and then the expiry, each in up to two syncs.
         let expiry = Span(TIMEOUT.0 * 4 / 3) + EXPIRY_BOUND + sync.times(4);
         let keep = expiry.max(self.sim.settings().node.stall_limit_max() + Span::from_ms(1_500));
-        let gap = self.await_reign(victim, election, keep)?;
+        self.await_reign(victim, election, keep)?;
 
         let has_ended = |id: &SessionId| {
             let mut members = self
@@ -131,8 +133,8 @@ impl FaultPhase<'_> {
             return self.fail(Property::StalledMemberLetsGo, text);
         }
         let was_dropped = disconnects < self.sim.contenders[WAITER].disconnects;
-        // Late messages can stop writes before `gap` is measured.
-        let is_short = gap <= SHORT_ELECTION && fault != Lasting::LateAndMute;
+        let gap = self.sim.contenders[WRITER].longest_gap(self.sim.now);
+        let is_short = gap <= SHORT_ELECTION;
         if is_bystander && was_dropped && is_short && fault.disables() && !is_slow {
             let text = format!(
                 "writes stopped for only {} ms, but a healthy member lost a client",
@@ -295,14 +297,12 @@ impl FaultPhase<'_> {
     }
 
     /// Waits for a leader that is elected within `election`, and then leads and commits for `keep`.
-    /// Returns the longest time without an acknowledged write.
-    fn await_reign(&mut self, victim: NodeId, election: Span, keep: Span) -> Result<Span, Over> {
+    fn await_reign(&mut self, victim: NodeId, election: Span, keep: Span) -> Flow {
         let begun = self.sim.now();
         let mut reign: Option<Reign> = None;
-        let (mut last_write, mut gap) = ((0, begun), Span(0));
+        let mut last_write = (0, begun);
         for tick in 0_u64.. {
             let (now, writes) = (self.sim.now(), self.sim.contenders[WRITER].writes);
-            gap = gap.max(now.since(last_write.1));
             if writes != last_write.0 {
                 last_write = (writes, now);
             }
@@ -334,6 +334,6 @@ impl FaultPhase<'_> {
             }
             self.pass(TICK)?;
         }
-        Ok(gap)
+        Ok(())
     }
 }

@@ -76,3 +76,43 @@ fn without_the_grace_period_stalled_links_disconnect_clients() {
         assert!(is_noticed, "{trouble:?}");
     }
 }
+
+/// Removes the leader. Returns the violation, and whether a healthy member lost its client.
+fn remove_leader(settings: SimSettings) -> (Option<String>, bool) {
+    let mut sim = Sim::launch(settings, 1);
+    assert_eq!(recover(&mut sim), None);
+    let leader = sim.leader().expect("a member leads");
+    let follower = sim.all_from(leader)[1];
+    let mut fault_phase = FaultPhase {
+        voters: sim.nodes().collect(),
+        sim: &mut sim,
+        gathered: &mut Gathered::default(),
+        rng: Rng::new(1),
+        wanted: None,
+        learners: Vec::new(),
+        is_stranded: false,
+    };
+    let failure = fault_phase.run_script(|phase| {
+        phase.open_clients(leader, follower)?;
+        phase.endure(Lasting::Removal, leader)
+    });
+    let was_dropped = sim.contenders[WAITER].disconnects > 0;
+    (failure.map(|failure| failure.text), was_dropped)
+}
+
+#[test]
+fn the_election_after_a_removal_counts_as_an_outage() {
+    // As long as an election with several split votes. It ends before the removal is complete.
+    let mut settings = SimSettings::as_shipped(3);
+    settings.node.election_min = Span::from_ms(3_000);
+    assert_eq!(remove_leader(settings), (None, true));
+}
+
+#[test]
+fn a_client_that_is_lost_in_a_short_election_is_noticed() {
+    let mut settings = SimSettings::as_shipped(3);
+    (settings.node.leaderless_limit, settings.node.outage_grace) = (Span(0), Span(0));
+    let (failure, _) = remove_leader(settings);
+    let text = failure.expect("the client is missed");
+    assert!(text.ends_with("a healthy member lost a client"), "{text}");
+}
