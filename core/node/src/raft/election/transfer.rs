@@ -22,6 +22,8 @@ use crate::raft::{Effect, Raft, State};
 
 /// Round trips are compared in steps of this length, because shorter differences are noise.
 const SAME_DISTANCE: Span = Span::from_ms(5);
+/// After this many heartbeat intervals of silence, a voter is chosen only if no other answers.
+const MISSED_HEARTBEATS: u64 = 3;
 
 /// A leadership transfer. It outlives the leadership, because only the next leader shows how it
 /// ended.
@@ -245,15 +247,18 @@ impl Raft {
         self.is_fit(id) && able.any(|peer| peer.id == id && peer.matched >= index)
     }
 
-    /// The possible successor with the longest log. Fit ones take precedence.
+    /// The possible successor with the longest log. Fit ones take precedence, and then those that
+    /// answer: in an idle cluster, a member that has just failed still has a complete log.
     fn successor(&self) -> Option<NodeId> {
         let distance = |peer: &Progress| match peer.round_trip {
             Some(round_trip) => round_trip.0 / SAME_DISTANCE.0,
             None => u64::MAX,
         };
+        let silence = self.config.heartbeat.times(MISSED_HEARTBEATS);
         let best = self.possible_successors().max_by_key(|peer| {
             let tie_breaker = Reverse((distance(peer), peer.id));
-            (self.is_fit(peer.id), peer.matched, tie_breaker)
+            let answers = !peer.is_lost() && self.now < peer.heard + silence;
+            (self.is_fit(peer.id), answers, peer.matched, tie_breaker)
         });
         best.map(|peer| peer.id)
     }

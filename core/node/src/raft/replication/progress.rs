@@ -193,6 +193,11 @@ impl Progress {
         matches!(self.stream, Stream::Replicate(_))
     }
 
+    /// Whether [`Self::probe_again`] has ended the stream, and the peer has not answered since.
+    pub(in crate::raft) fn is_lost(&self) -> bool {
+        matches!(self.stream, Stream::Probe { sent } if sent == Some(Time(0)))
+    }
+
     /// Notes that the entries up to `last` are sent.
     pub(in crate::raft) fn sends_entries(&mut self, last: Index, now: Time) {
         self.sync_time.sent(last, now);

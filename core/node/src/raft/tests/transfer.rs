@@ -1,5 +1,6 @@
 //! Leadership transfer, by request and because of a disk that hangs.
 
+mod limits;
 mod slow_disks;
 
 use super::super::{Refusal, State};
@@ -17,6 +18,51 @@ impl Net {
     fn asked_to_campaign(&self, from: u64, to: u64) -> bool {
         let is_timeout_now = |message: &&Message| matches!(message, Message::TimeoutNow { .. });
         self.sent(from, to).iter().any(is_timeout_now)
+    }
+
+    /// Three members, of which the first leads. The disk of the second syncs only on request.
+    fn with_slow_member() -> Self {
+        let with_leases = |node| {
+            let mut config = config(node, 3);
+            config.lease_reads = true;
+            config
+        };
+        let mut net = Self::of((1..=3).map(with_leases).collect());
+        net.elect(1);
+        net.disk(2).frozen = true;
+        net
+    }
+
+    fn run(&mut self, ms: u64) {
+        (0..ms / 50).for_each(|_| self.heartbeat(1));
+    }
+
+    /// Lets the second member take this long to acknowledge an entry.
+    fn write_slowly(&mut self, ms: u64) {
+        self.propose(1);
+        self.settle();
+        self.run(ms);
+        self.sync(2);
+        self.settle();
+    }
+
+    /// Runs until the transfer has ended, and returns for how many milliseconds it refused writes.
+    fn refused_ms(&mut self) -> u64 {
+        let mut ms = 0;
+        while self.raft(1).transferring().is_some() {
+            ms += 50 * u64::from(self.raft(1).refuses_for_transfer());
+            assert_eq!(self.raft(1).lease(), None);
+            self.heartbeat(1);
+        }
+        ms
+    }
+
+    fn hand_over(&mut self) -> bool {
+        let mut has_begun = false;
+        self.step(1, |raft, now, out| {
+            has_begun = raft.hand_over(now, Some(NodeId(2)), out);
+        });
+        has_begun
     }
 }
 
@@ -229,4 +275,15 @@ fn a_follower_that_is_being_probed_succeeds_only_with_a_complete_log() {
         net.step(1, |raft, _, out| raft.peer_lost(NodeId(2), out));
         assert_eq!(net.transfer(1, None).is_ok(), missing == 0);
     }
+}
+
+#[test]
+fn a_voter_whose_link_broke_is_the_last_choice_until_it_answers() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.heartbeat(1);
+    net.step(1, |raft, _, out| raft.peer_lost(NodeId(2), out));
+    assert_eq!(net.raft(1).fit_successor(), Some(NodeId(3)));
+    net.heartbeat(1);
+    assert_eq!(net.raft(1).fit_successor(), Some(NodeId(2)));
 }

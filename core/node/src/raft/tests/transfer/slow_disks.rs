@@ -2,53 +2,6 @@
 
 use super::*;
 
-impl Net {
-    /// Three members, of which the first leads. The disk of the second syncs only on request.
-    fn with_slow_member() -> Self {
-        let with_leases = |node| {
-            let mut config = config(node, 3);
-            config.lease_reads = true;
-            config
-        };
-        let mut net = Self::of((1..=3).map(with_leases).collect());
-        net.elect(1);
-        net.disk(2).frozen = true;
-        net
-    }
-
-    fn run(&mut self, ms: u64) {
-        (0..ms / 50).for_each(|_| self.heartbeat(1));
-    }
-
-    /// Lets the second member take this long to acknowledge an entry.
-    fn write_slowly(&mut self, ms: u64) {
-        self.propose(1);
-        self.settle();
-        self.run(ms);
-        self.sync(2);
-        self.settle();
-    }
-
-    /// Runs until the transfer has ended, and returns for how many milliseconds it refused writes.
-    fn refused_ms(&mut self) -> u64 {
-        let mut ms = 0;
-        while self.raft(1).transferring().is_some() {
-            ms += 50 * u64::from(self.raft(1).refuses_for_transfer());
-            assert_eq!(self.raft(1).lease(), None);
-            self.heartbeat(1);
-        }
-        ms
-    }
-
-    fn hand_over(&mut self) -> bool {
-        let mut has_begun = false;
-        self.step(1, |raft, now, out| {
-            has_begun = raft.hand_over(now, Some(NodeId(2)), out);
-        });
-        has_begun
-    }
-}
-
 #[test]
 fn writes_are_refused_for_twice_the_sync_time_within_bounds() {
     for (sync_ms, limit_ms) in [(50, 400), (600, 1_200), (1_900, 3_800), (4_000, 6_000)] {
