@@ -8,6 +8,8 @@ mod api;
 mod arrivals;
 mod exhaustion;
 mod fault_phase;
+#[cfg(test)]
+mod fault_tables;
 mod heal;
 #[doc(hidden)]
 pub mod internal;
