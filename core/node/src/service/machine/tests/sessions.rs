@@ -1,6 +1,7 @@
 //! Commands that reach the log twice.
 
 use super::*;
+use crate::request::Once;
 
 #[test]
 fn a_repeated_numbered_change_gets_its_first_result() {
