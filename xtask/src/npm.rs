@@ -23,7 +23,7 @@ pub(crate) fn npm(measure: bool, repository: Option<&str>) -> Result<ExitCode> {
         page::optimised()?;
         let step = Step::new("measure the package", install::supported_node()?)
             .args(&["tests/npm/measure.mjs"]);
-        let step = with_tools(step, &tarball, &server::staging()?)?;
+        let step = with_tools(step, &tarball, &server::release()?)?;
         say(&step.run()?.output);
     }
     say(&format!(

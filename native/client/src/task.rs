@@ -17,6 +17,7 @@ use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response, WatchEvent};
 use otterkeeper_protocol::wire::client::ServerFrame;
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::yield_now;
 use tokio::time::sleep;
 
 use crate::dial::{NoConnection, Tls};
@@ -509,6 +510,8 @@ pub(crate) fn next_id() -> u64 {
 /// long.
 async fn wait(left: Option<u64>) {
     match left {
+        // A timer would round up to its next millisecond, and so delay every first connection.
+        Some(0) => yield_now().await,
         Some(left) => sleep(Duration::from_micros(left).min(LONGEST_WAIT)).await,
         None => core::future::pending().await,
     }
