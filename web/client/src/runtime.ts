@@ -88,7 +88,7 @@ export async function realRuntime(create?: (url: string) => WebSocketLike): Prom
 }
 
 /** Frames per system call. The server starts on these while the rest of a burst is encoded. */
-const BATCH = 16;
+const BATCH = 32;
 
 interface Tcp {
   writableCorked: number;
