@@ -3,7 +3,14 @@
 //! of nothing new and of a batch. Run it with `cargo bench --bench step`. The items are writes, and
 //! a last table shows allocations.
 //!
-//! The work in [`fixed_rounds`] is the same in every run, so its instructions can be counted.
+//! The work in [`fixed_rounds`] is the same in every run, so its instructions can be counted. A
+//! hand-tuned shortcut for writes must save at least 3 % of them, and state its saving in its
+//! module's comment. Without this tunable, Valgrind counts each byte of a large copy:
+//!
+//! ```text
+//! GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=1000000000 \
+//!   valgrind --tool=callgrind --toggle-collect='*fixed_rounds*' BINARY --test none
+//! ```
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::RefCell;
