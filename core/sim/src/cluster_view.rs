@@ -1,11 +1,11 @@
 //! A cluster as the page shows it, whatever the cluster is: a simulation, a recording, or real
 //! servers.
 //!
-//! The stage, the story and the tables read a [`ClusterView`]. What happens over time reaches them
-//! as [`SimEvent`](crate::sim::SimEvent)s beside it.
+//! The page's stage, story and tables read a [`ClusterView`]. Changes over time reach them
+//! separately, as [`SimEvent`](crate::sim::SimEvent)s.
 //!
-//! The required methods say what every source knows. The others may stay as they are, and then say
-//! that the source does not know:
+//! Every source can implement the required methods. The other methods have defaults, which report
+//! that the source lacks the information:
 //!
 //! | Source | Leaves unknown |
 //! |---|---|
@@ -39,7 +39,7 @@ use crate::sim::{
 /// A member whose process runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct MemberView {
-    /// Its number.
+    /// Its member ID.
     pub id: NodeId,
     /// Its role in its term.
     pub role: Role,
@@ -57,7 +57,7 @@ pub struct MemberView {
     pub applied: Index,
     /// Its durable index.
     pub durable: Index,
-    /// The first entry in its memory; one above the last if there is none.
+    /// The index of its first entry in memory, or the last index plus one if there is none.
     pub first: Index,
     /// Its last entry.
     pub last: LogId,
@@ -96,7 +96,7 @@ impl MemberView {
     }
 }
 
-/// What a member serves, in numbers.
+/// Counters of a member's clients and state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ServiceView {
     /// Client connections.
@@ -133,7 +133,7 @@ impl ServiceView {
 /// A session as a member knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SessionView {
-    /// Its number.
+    /// The session ID.
     pub id: SessionId,
     /// The agreed timeout.
     pub timeout: Span,
@@ -164,7 +164,7 @@ pub trait ClusterView {
     /// When the run, the recording or the observation began.
     fn start(&self) -> Time;
 
-    /// The moment.
+    /// The current time.
     fn now(&self) -> Time;
 
     /// All members, in ascending order, whether they run or not.
@@ -224,7 +224,7 @@ pub trait ClusterView {
         false
     }
 
-    /// Whether the process of a member stands still.
+    /// Whether a member's process is paused.
     fn is_paused(&self, _id: NodeId) -> bool {
         false
     }
@@ -234,7 +234,7 @@ pub trait ClusterView {
         false
     }
 
-    /// A member's disk, also while the member is down.
+    /// A member's disk, even while the member is down.
     fn disk(&self, _id: NodeId) -> Option<DiskView> {
         None
     }
@@ -244,12 +244,12 @@ pub trait ClusterView {
         None
     }
 
-    /// The messages under way, in the order in which they were sent.
+    /// The messages in flight, in the order in which they were sent.
     fn packets(&self) -> Items<'_, &Packet> {
         Box::new(iter::empty())
     }
 
-    /// One message under way.
+    /// One message in flight.
     fn packet(&self, _id: FlightId) -> Option<&Packet> {
         None
     }
@@ -279,7 +279,7 @@ pub trait ClusterView {
         Box::new(iter::empty())
     }
 
-    /// The local reads since a moment that returned an old state, by client and number of the call.
+    /// The local reads since a given time that returned stale state, by client and call number.
     fn behind(&self, _since: Time) -> BTreeMap<(ClientId, u64), Behind> {
         BTreeMap::new()
     }
@@ -451,7 +451,7 @@ mod tests {
     use super::*;
     use crate::sim::SimSettings;
 
-    /// A source that knows the least: one member that runs and one that does not.
+    /// A source with only the required methods. One of its members is up and the other is down.
     struct Least(MemberView);
 
     impl ClusterView for Least {

@@ -1,6 +1,6 @@
 //! The script language for simulated clusters, which tests, exported runs and the lessons of the
 //! page share. A line names members, links, messages and clients, and says what to do to them; a
-//! condition says what to wait for or to insist on.
+//! condition says what to wait for or to assert.
 //!
 //! | Module | What it does with scripts |
 //! |---|---|

@@ -75,7 +75,7 @@ use crate::trace::{CallTrace, TraceStep};
 
 /// Events kept for `take_events`.
 const LOG: usize = 65_536;
-/// Number of the first client of the workload.
+/// The ID of the workload's first client.
 const FIRST_WORKER: u32 = 1_000;
 
 /// A simulated cluster. Clones share whatever grows with the run, so a clone for each moment of a
@@ -91,7 +91,7 @@ pub struct Sim {
     clients: LiteMap<ClientId, Client>,
     contenders: Vec<Contender>,
     ledger: Ledger,
-    /// What locks protect outside of the cluster, by the paths of the locks.
+    /// The external stores that locks protect, by lock path.
     stores: BTreeMap<String, Store>,
     oracle: Oracle,
     nemesis: Option<Nemesis>,
@@ -101,7 +101,7 @@ pub struct Sim {
     /// The clocks that members must know to be wrong, each with its offset in microseconds.
     wrong_clocks: Vec<(NodeId, i64)>,
     flaw: Option<Flaw>,
-    /// Number of the last client connection.
+    /// The ID of the last client connection.
     conns: u64,
     disk_rng: Rng,
     boot_rng: Rng,
@@ -109,8 +109,8 @@ pub struct Sim {
     interventions: CowVec<TimedAction>,
     trace: CowVec<TraceStep>,
     violations: Vec<Counterexample>,
-    /// What is judged of the clients' calls. The next search is due when this many calls wait for
-    /// one.
+    /// The state of the linearizability check, and how many unchecked calls trigger its next
+    /// search.
     judge: Arc<Judge>,
     judge_at: u64,
     out: Vec<NodeOutput>,
@@ -128,16 +128,17 @@ pub struct Sim {
     sent: InputKinds,
 }
 
-/// The random stream of each cause, so that more chance in one does not change the others.
+/// The random stream of each source of randomness, so that extra draws in one do not affect the
+/// others.
 mod stream {
     pub(super) const NET: u64 = 1;
     pub(super) const DISK: u64 = 2;
     pub(super) const BOOT: u64 = 4;
     pub(super) const FAULTS: u64 = 5;
     pub(super) const MISHAPS: u64 = 6;
-    /// Plus the client's number.
+    /// The client's ID is added to this.
     pub(super) const CLIENT: u64 = 1_000_000;
-    /// Plus the worker's number.
+    /// The worker's index is added to this.
     pub(super) const WORKER: u64 = 1_000;
 }
 
@@ -239,7 +240,7 @@ impl Sim {
         self.events
     }
 
-    /// A hash of all nodes, disks, clients and messages under way. Two runs with equal digests are
+    /// A hash of all nodes, disks, clients and messages in flight. Two runs with equal digests are
     /// the same run.
     #[must_use]
     pub fn digest(&self) -> u64 {
@@ -335,7 +336,7 @@ impl Sim {
         self.trace.iter().cloned().collect()
     }
 
-    /// The numbers of all members, in ascending order, whether they are up or down.
+    /// The IDs of all members in ascending order, whether they are up or down.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=u64::from(self.config.nodes)).map(NodeId)
     }
@@ -352,7 +353,7 @@ impl Sim {
         self.member(id)?.fingerprint()
     }
 
-    /// The time on a member's clock, by which the deadlines in its view are meant.
+    /// The time on a member's own clock, which the deadlines in its view refer to.
     #[must_use]
     pub fn clock(&self, id: NodeId) -> Time {
         self.member(id)
@@ -384,12 +385,12 @@ impl Sim {
         Some(self.member(id)?.disk.view())
     }
 
-    /// All messages under way, in the order in which they were sent.
+    /// All messages in flight, in the order in which they were sent.
     pub fn packets(&self) -> impl Iterator<Item = &Packet> {
         self.net.flights()
     }
 
-    /// One message under way. `None` once it has arrived or is lost.
+    /// One message in flight. `None` once it has arrived or is lost.
     #[must_use]
     pub fn packet(&self, id: FlightId) -> Option<&Packet> {
         self.net.flight(id)
@@ -462,7 +463,7 @@ impl Sim {
         client.into_iter().flat_map(Client::watches)
     }
 
-    /// The stores that locks protect, by the paths of the locks. A store lies outside of the
+    /// The stores that locks protect, by the paths of the locks. A store is external to the
     /// cluster, and clients write to it when they believe that they hold the lock.
     pub fn stores(&self) -> impl Iterator<Item = (&str, &Store)> {
         self.stores.iter().map(|(path, store)| (&**path, store))
@@ -673,7 +674,7 @@ impl Sim {
         }
     }
 
-    /// Takes over what the checker found, and runs the periodic checks.
+    /// Collects the checker's violations, and runs the periodic checks.
     fn settle(&mut self) {
         for (invariant, seen) in self.checker.take_found() {
             self.broken(invariant, seen);
@@ -726,7 +727,7 @@ impl Sim {
         }
     }
 
-    /// The start of a client, with the session timeout and servers that are given.
+    /// The initial settings of a client with this session timeout and these servers.
     fn start(&self, id: ClientId, servers: Vec<NodeId>, timeout_ms: u32) -> Start {
         Start {
             id,
@@ -774,7 +775,7 @@ impl Sim {
     }
 }
 
-/// The place of a member in a list of all members. A number that no member has lies beyond the end.
+/// A member's index in the list of all members. An invalid ID gives an out-of-range index.
 const fn place_of(id: NodeId) -> usize {
     (id.0 as usize).wrapping_sub(1)
 }

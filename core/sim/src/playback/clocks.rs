@@ -1,9 +1,8 @@
-//! One time line out of the clocks of several members. No clock is trusted: a message arrives after
-//! it was sent, so each one says by how much the clock of its receiver is ahead at most, or at
-//! least.
+//! Merges the clocks of several members into one timeline. No clock is trusted. A message arrives
+//! after it was sent, so each message bounds the offset between its sender's and its receiver's
+//! clock.
 //!
-//! Clocks drift, and follow a date that was set, so the difference is found anew for each
-//! [`WINDOW`].
+//! Clocks drift and get adjusted, so the offset is estimated again for each [`WINDOW`].
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -13,8 +12,8 @@ use litemap::LiteMap;
 use crate::base::id::NodeId;
 use crate::base::time::Time;
 
-/// The time for which one difference holds, in microseconds. A heartbeat crosses each link many
-/// times within it, and a usual clock drifts by less than a message takes.
+/// How long one offset estimate applies, in microseconds. Many heartbeats cross each link in that
+/// time, and a typical clock drifts by less than a message's latency.
 const WINDOW: u64 = 5_000_000;
 
 /// A message whose sender and receiver both have recorded it.
@@ -28,12 +27,12 @@ pub(super) struct Crossing {
     pub(super) arrived: Time,
 }
 
-/// What is added to the clock of a member, in microseconds: at some moments by that clock, in
-/// ascending order. Between them the correction changes steadily.
+/// The offset to add to a member's clock, in microseconds, sampled at ascending times of that
+/// clock. It is interpolated between the samples.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Correction(Vec<(Time, i64)>);
 
-/// The corrections of all clocks. Those that no message ties to the others stay as they are.
+/// The corrections of all clocks. A clock that no message links to the others is not corrected.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Clocks(LiteMap<NodeId, Correction>);
 
@@ -61,15 +60,15 @@ impl Clocks {
         clocks
     }
 
-    /// A moment on the common time line.
+    /// Converts a member's local time to the common timeline.
     pub(super) fn common(&self, id: NodeId, time: Time) -> Time {
         let by = self.0.get(&id).map_or(0, |correction| correction.at(time));
         Time(time.0.saturating_add_signed(by))
     }
 
-    /// The correction of `next` by its messages with a member whose correction is known.
+    /// Derives the correction of `next` from its messages with a member whose correction is known.
     fn between(&self, known: NodeId, next: NodeId, crossings: &[Crossing]) -> Option<Correction> {
-        // The least and the most that may be added, for each window of the clock.
+        // The lower and upper bound of the offset, for each window.
         let mut windows: LiteMap<u64, (Option<i64>, Option<i64>)> = LiteMap::new();
         for one in crossings {
             if (one.from, one.to) == (known, next) {
@@ -117,7 +116,7 @@ impl Correction {
     }
 }
 
-/// `one` less `other`.
+/// `one` minus `other`.
 const fn difference(one: Time, other: Time) -> i64 {
     one.0.wrapping_sub(other.0).cast_signed()
 }
@@ -135,7 +134,7 @@ mod tests {
         let ids = [1, 2, 3].map(NodeId);
         let local = |id: NodeId, time: u64| match id.0 {
             1 => Time(time),
-            // 100 millionths too fast, which is a bad clock.
+            // 100 ppm too fast, which is a bad clock.
             2 => Time(time + 7_200 * SECOND + time / 10_000),
             _ => Time(time - 3_600 * SECOND - time / 20_000),
         };

@@ -1,6 +1,6 @@
-//! A flight recording as a cluster that can be looked at, at any of its moments. It shows what the
-//! members have recorded, and nothing else: of a member without a recording, only what the others
-//! heard from it.
+//! A flight recording, viewed as a cluster at any point in time. It shows only what the members
+//! have recorded. A member without a recording is known only from the messages that the others
+//! received from it.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -23,12 +23,12 @@ use crate::wire::WireError;
 
 /// Entries at the end of each log that the recording can show without data.
 const ENTRIES: u64 = 200;
-/// Moments that are gone through again at most on the way back.
+/// The interval between checkpoints, and so the most moments that seeking backwards replays.
 const GAP: usize = 4_096;
-/// The entries that a shown message has at most.
+/// The most entries in a displayed message.
 const SHOWN: usize = 20_000;
 
-/// A recording, standing at one moment.
+/// A recording with its current playback position.
 #[derive(Clone)]
 pub struct Recording {
     /// The members whose recordings the file has.
@@ -40,8 +40,7 @@ pub struct Recording {
     ids: BTreeSet<NodeId>,
     moments: Arc<Vec<Moment>>,
     ways: Arc<Vec<Way>>,
-    /// The state at each [`GAP`]th moment, up to the last one that was reached: the way back begins
-    /// there.
+    /// A checkpoint at every [`GAP`]th moment reached so far. Seeking backwards resumes from one.
     marks: Vec<Standpoint>,
     at: Standpoint,
 }
@@ -61,7 +60,7 @@ struct Standpoint {
 /// A member at one moment.
 #[derive(Clone, Default)]
 struct State {
-    /// Whether its own records tell of it. Until then, what others hear from it does.
+    /// Whether its own records have started. Until then, its state is inferred from its messages.
     speaks: bool,
     /// Whether its records have a gap here.
     is_silent: bool,
@@ -74,8 +73,8 @@ struct State {
 }
 
 impl Recording {
-    /// Reads a file, and stands at its first moment. Of its records of usual messages, the newest
-    /// `most` are taken; those of elections and faults all are.
+    /// Reads a file, and positions the playback at its start. Keeps the newest `most` records of
+    /// ordinary messages, and all records of elections and faults.
     ///
     /// # Errors
     /// If the bytes are no recording, or a damaged one.
@@ -161,7 +160,7 @@ impl Recording {
         self.moments.get(self.at.passed).map(|moment| moment.time)
     }
 
-    /// A message with this number, whenever it was under way.
+    /// Finds a message by its ID, anywhere in the recording.
     #[must_use]
     pub fn find_packet(&self, id: FlightId) -> Option<Packet> {
         let way = usize::try_from(id.0).ok()?.checked_sub(1)?;
@@ -177,7 +176,8 @@ impl Recording {
         };
     }
 
-    /// Goes to the last mark for which this holds. It holds for all marks up to one.
+    /// Restores the last checkpoint that satisfies `is_before`, which must hold for a prefix of the
+    /// checkpoints. Rewinds if there is none.
     fn go_to_mark(&mut self, is_before: impl Fn(&Standpoint) -> bool) {
         match self.marks.partition_point(is_before).checked_sub(1) {
             Some(place) => self.at = self.marks[place].clone(),
@@ -185,8 +185,7 @@ impl Recording {
         }
     }
 
-    /// Goes to the next moment, and says what happens there if it is something to tell. False at
-    /// the end.
+    /// Advances to the next moment, and appends its event if it has one. Returns false at the end.
     pub fn advance(&mut self, events: &mut Vec<SimEvent>) -> bool {
         let moments = Arc::clone(&self.moments);
         let Some(moment) = moments.get(self.at.passed) else {
@@ -206,7 +205,7 @@ impl Recording {
         true
     }
 
-    /// Goes to a time, forth or back.
+    /// Seeks forwards or backwards to a time.
     pub fn go_to(&mut self, time: Time) {
         if time < self.at.now {
             self.go_to_mark(|mark| mark.now <= time);
@@ -219,7 +218,7 @@ impl Recording {
         self.at.now = self.at.now.max(time.min(self.end()));
     }
 
-    /// Goes to the moment right after an event, forth or back.
+    /// Seeks forwards or backwards to just after an event.
     pub fn go_to_event(&mut self, number: u64) {
         if number < self.events() {
             self.go_to_mark(|mark| mark.passed as u64 <= number);
@@ -329,7 +328,7 @@ impl Recording {
 }
 
 impl State {
-    /// Takes over the indexes, and the entries that are new.
+    /// Copies the indexes from `progress`, and adds the new entries.
     fn proceed(&mut self, progress: Progress) {
         let (old, new) = (self.progress.last, progress.last);
         self.entries.retain(|index, _| {
@@ -354,7 +353,7 @@ impl State {
         self.progress = progress;
     }
 
-    /// Learns from a message of a member without a recording what it is.
+    /// Infers the state of a member without a recording from one of its messages.
     fn hear(&mut self, from: NodeId, header: &Header) {
         let role = match header.kind {
             Kind::PreVote => Role::PreCandidate,
@@ -365,7 +364,7 @@ impl State {
         };
         let old = self.status;
         let term = match header.kind {
-            // It has the term that the election would have.
+            // A pre-vote carries the term of the next election, not the sender's current term.
             Kind::PreVote => Term(header.term.0.saturating_sub(1)),
             _ => header.term,
         };
@@ -395,7 +394,7 @@ impl State {
                 },
             };
         }
-        // Nothing says how far the disk of a leader is.
+        // A leader's messages do not show its durable index, so assume its last index.
         progress.durable = match header.kind {
             Kind::Appended => header.index,
             Kind::Append => progress.last.index,
@@ -418,7 +417,7 @@ const fn is_from_leader(kind: Kind) -> bool {
     )
 }
 
-/// The records in the blocks of one member, in order, and since when they have all messages.
+/// Decodes one member's records in order, with the time from which they include all messages.
 fn records(
     rare: &[Bytes],
     common: &[Bytes],
@@ -442,7 +441,7 @@ fn records(
             records.push(record?);
         }
     }
-    // The order within a step follows from what the records are.
+    // Records of one step have the same time, so order them by kind: received messages first.
     let rank = |what: &What| !matches!(what, What::Received { .. });
     records.sort_by_key(|record| (record.time, rank(&record.what)));
     Ok((records, whole_since))
@@ -480,7 +479,7 @@ impl ClusterView for Recording {
             last: progress.last,
             log_bytes: 0,
             snapshot: status.snapshot,
-            // Chance has set the timer, and no record says how.
+            // The timeout was random and is not recorded.
             election_timer: (state.heard.unwrap_or(self.at.now), Time(0)),
             heard: state.heard,
         })

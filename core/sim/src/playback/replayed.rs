@@ -1,5 +1,5 @@
-//! The log of a recording, applied again. The same core that ran on the servers makes the state
-//! anew, and its digests must be those that the members have exchanged.
+//! Replays the log of a recording. The same core that ran on the servers rebuilds the state, whose
+//! digests must match those that the members exchanged.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -15,7 +15,7 @@ use crate::wire::{Rebuild, WireError, apply_entry};
 /// A snapshot and the committed entries after it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Data {
-    /// The snapshot with its parts. Without one, the entries begin with the first of all.
+    /// The snapshot with its parts. Without one, the entries start at index 1.
     pub snapshot: Option<(SnapshotMeta, Vec<Bytes>)>,
     /// The entries in order.
     pub entries: Vec<Entry>,
@@ -31,8 +31,7 @@ pub struct Replayed {
     pub applied: (Index, Index),
     /// How many digests were equal.
     pub equal: u64,
-    /// The first state that differs: its index, the digest of the members and the one that was
-    /// found.
+    /// The first mismatch: its index, the members' digest and the replayed digest.
     pub differs: Option<(Index, u64, u64)>,
 }
 

@@ -1,5 +1,5 @@
-//! The records of several members as one sequence of moments. Messages are found again at their
-//! receivers, and tell what the clocks of the members show at the same time.
+//! Merges the records of several members into one sequence of moments. Each sent message is matched
+//! with its arrival, which also shows the offsets between the members' clocks.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -10,9 +10,9 @@ use crate::base::time::{Span, Time};
 use crate::flight::{Header, Kind, MemberStatus, Progress, Record, Recorder, What};
 use crate::node::Note;
 
-/// A message that arrived so long after it was sent is another one with the same header.
+/// An arrival this long after a send belongs to another message with the same header.
 const LONGEST_WAY: Span = Span::from_ms(10_000);
-/// By how much two clocks may be apart after they were lined up.
+/// The remaining error allowed between two aligned clocks.
 const APART: Span = Span::from_ms(5);
 
 /// A member without a recording that was silent for so long at the end is down, or cut off from all
@@ -24,11 +24,11 @@ pub(super) struct Member {
     pub(super) recorder: Recorder,
     /// In the order in which they happened.
     pub(super) records: Vec<Record>,
-    /// From here on, it has all messages, and not only those of elections.
+    /// From this time on, the recording has all messages, not only those of elections.
     pub(super) whole_since: Time,
 }
 
-/// The way of a message from one member to another.
+/// One message's trip from one member to another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Way {
     pub(super) from: NodeId,
@@ -39,7 +39,7 @@ pub(super) struct Way {
     pub(super) header: Header,
 }
 
-/// What happened at a moment. Ways are named by their places in the list.
+/// What happened at a moment. A `usize` is an index into the list of `Way`s.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Happening {
     Booted,
@@ -51,14 +51,14 @@ pub(super) enum Happening {
     Sent(usize),
     Lost(usize),
     Died,
-    /// A member without a recording was heard for the last time, and nobody has missed it since.
+    /// A member without a recording falls silent, but no unanswered message shows that it is down.
     Unheard,
-    /// A member records nothing from here on, as a frozen one does, or it records again.
+    /// A member stops recording (true), for example because it is frozen, or resumes (false).
     Gap(bool),
 }
 
 impl Happening {
-    /// Its place among those of one step.
+    /// Its sort order among the happenings of one step.
     const fn rank(&self) -> u8 {
         match self {
             Self::Booted | Self::Gap(false) => 0,
@@ -87,8 +87,8 @@ pub(super) struct Timeline {
     pub(super) ways: Vec<Way>,
 }
 
-/// Messages that were sent and not yet found at their receivers: by ends and header, the times and
-/// ways.
+/// Sent messages that are not matched with an arrival yet: their send times and indexes, by sender,
+/// receiver and header.
 type Open = BTreeMap<(NodeId, NodeId, Header), VecDeque<(Time, usize)>>;
 
 impl Timeline {
@@ -114,7 +114,7 @@ impl Timeline {
         self.moments.push(Moment { time, node, what });
     }
 
-    /// Takes the messages that were sent.
+    /// Adds the sent messages.
     fn sent(&mut self, ids: &BTreeSet<NodeId>, members: &[Member], clocks: &Clocks) -> Open {
         let mut open = Open::new();
         for Member {
@@ -149,7 +149,7 @@ impl Timeline {
         open
     }
 
-    /// Takes the messages that arrived, and takes them out of those that are open.
+    /// Adds the received messages, and removes each from `open`.
     fn received(
         &mut self,
         ids: &BTreeSet<NodeId>,
@@ -199,9 +199,9 @@ impl Timeline {
         }
     }
 
-    /// Takes the messages that did not arrive, if their receivers would have recorded them.
+    /// Adds the remaining messages as lost, if their receivers would have recorded an arrival.
     fn lost(&mut self, members: &[Member], clocks: &Clocks, open: Open) {
-        // A message may be under way or wait for its step when the recording ends.
+        // A message may be in flight or wait for its step when the recording ends.
         const END: Span = Span::from_ms(1_000);
         let whole = members.iter().map(|member| {
             let id = member.recorder.id;
@@ -223,7 +223,7 @@ impl Timeline {
         }
     }
 
-    /// Takes what a member says of itself.
+    /// Adds a member's records of its own state.
     fn own(&mut self, member: &Member, clocks: &Clocks) {
         let id = member.recorder.id;
         for record in &member.records {
@@ -237,8 +237,8 @@ impl Timeline {
         }
     }
 
-    /// Finds the times in which a member records nothing. One that runs hears a leader, or
-    /// campaigns.
+    /// Finds the gaps in a member's recording. A running member always records something, because
+    /// it either hears from a leader or campaigns.
     fn gaps(&mut self, member: &Member, clocks: &Clocks) {
         let Recorder {
             id,
@@ -256,8 +256,7 @@ impl Timeline {
         }
     }
 
-    /// Finds out when a process has ended: it was heard, and then no more until another one began
-    /// or until the end of the recording.
+    /// Infers when a process exited: its messages stop until a restart or the end of the recording.
     fn silences(&mut self, ids: &BTreeSet<NodeId>, members: &[Member], clocks: &Clocks) {
         let begin = self.moments.iter().map(|moment| moment.time).min();
         let saved = members.iter().map(|member| &member.recorder);
@@ -272,7 +271,7 @@ impl Timeline {
                 _ => None,
             });
             let heard = arrived.filter(before).map(|way| way.ended).max();
-            // One that was started long before the first record says nothing about the incident.
+            // A start before the first record is irrelevant to the incident.
             let booted = booted.filter(|at| begin.is_none_or(|begin| begin <= *at));
             if let Some(booted) = booted {
                 self.add(booted, *id, Happening::Booted);

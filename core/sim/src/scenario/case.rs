@@ -1,5 +1,5 @@
-//! A failing seed, made small: the faults that the seed drew become a list of interventions, and
-//! what the failure does not need is left out. The rest is written as a script, for people to read
+//! Shrinks a failing seed. The faults that the seed drew become a list of interventions, and those
+//! that the failure does not need are removed. The rest is written as a script, for people to read
 //! and for `tests/scripts`.
 
 use alloc::format;
@@ -24,7 +24,7 @@ const SLICE: u64 = 10_000;
 pub struct FailingRun {
     /// The configuration of the cluster. It draws no faults.
     pub config: SimSettings,
-    /// The seed of all other chance: links, disks and clients.
+    /// The seed of all remaining randomness: links, disks and clients.
     pub seed: u64,
     /// The interventions with their moments, in order.
     pub interventions: Vec<(Time, SimAction)>,
@@ -35,7 +35,7 @@ pub struct FailingRun {
 }
 
 impl FailingRun {
-    /// The usual limit of `shrink`.
+    /// The default limit on runs for `shrink`.
     pub const RUNS: u32 = 600;
 
     /// The run of a seed. `None` if the seed does not fail, or if it does not fail in the same way

@@ -1,6 +1,5 @@
-//! Writes a run for other programs. The run is executed again in slices, because most of what a
-//! time line or a log of clocks shows is not kept. A writer gets each event and each message, and
-//! makes the text.
+//! Exports a run for other tools. Most of the data that an export needs is not kept, so the run is
+//! executed again, in slices. A writer receives each event and message, and builds the text.
 
 mod lanes;
 mod perfetto;
@@ -28,7 +27,7 @@ pub enum Kind {
     Lanes,
 }
 
-/// Makes the text while a run is executed again.
+/// Builds the exported text while a run is executed again.
 trait Writer {
     /// A message was sent.
     fn sent(&mut self, sim: &Sim, flight: &Packet);
@@ -38,7 +37,7 @@ trait Writer {
     fn finish(&mut self, sim: &Sim) -> String;
 }
 
-/// An export under way.
+/// An export in progress.
 pub struct Export {
     sim: Sim,
     interventions: Peekable<IntoIter<TimedAction>>,
@@ -126,7 +125,7 @@ impl Export {
     }
 }
 
-/// An intervention in the words of scripts, if they have some for it.
+/// Describes an intervention in script syntax, if there is syntax for it.
 fn described(intervention: &SimAction) -> String {
     write::action_line(intervention).unwrap_or_else(|| format!("{intervention:?}"))
 }

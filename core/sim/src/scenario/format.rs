@@ -1,5 +1,5 @@
 //! Events, messages, requests and entries as lines of text. Tests print these lines, and conditions
-//! with `seen` match them, so the words do not change. The page has sentences of its own.
+//! with `seen` match them, so the wording must stay stable. The page has its own texts.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -375,7 +375,7 @@ pub fn packet_body(body: &PacketBody) -> String {
     }
 }
 
-/// The way of a message, such as `1->2`.
+/// The sender and receiver of a message, such as `1->2`.
 #[must_use]
 pub fn ends(from: End, to: End) -> String {
     format!("{}->{}", end_name(from), end_name(to))

@@ -18,7 +18,7 @@ pub enum Goal {
     Conditions(Vec<String>),
     /// This number of terms in a row has several candidates and no winner.
     SplitVotes(u32),
-    /// The cluster has a new leader, after the first process to end has left it without one.
+    /// The cluster has elected a new leader after the first crash left it without one.
     Outage,
     /// The first invariant to break has this name. `liveness` means that none breaks, and that the
     /// healed cluster does not recover.
@@ -137,8 +137,7 @@ impl Judge {
         is_reached.then_some(true)
     }
 
-    /// Whether a run whose time is over has reached its goal. To see whether the cluster recovers,
-    /// it is healed.
+    /// The verdict on a run that has timed out. May heal the cluster to see whether it recovers.
     pub(super) fn last_verdict(&mut self, sim: &mut Sim) -> bool {
         let failure = match self {
             Self::Failure { .. } => recover(sim),

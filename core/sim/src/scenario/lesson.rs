@@ -1,6 +1,6 @@
-//! Reads lessons. A lesson has a cluster and steps. Each step has lines that show how it is done,
-//! and checks that see whether it was done, in whatever way. The page has the texts of a lesson in
-//! each language, under the names of lesson and step.
+//! Parses lessons. A lesson has a cluster and steps. Each step has script lines that demonstrate
+//! it, and checks that detect whether the user has completed it by any means. The page has each
+//! lesson's translated texts, keyed by the names of the lesson and the step.
 //!
 //! ```text
 //! lesson roles
@@ -61,7 +61,7 @@ pub struct Scene {
 pub struct Step {
     /// The step's name in links and texts.
     pub name: String,
-    /// The place of the step's scene in the lesson.
+    /// The index of the step's scene in the lesson.
     pub scene: usize,
     /// The lines that show how the step is done.
     pub actions: Vec<Order>,
@@ -194,7 +194,7 @@ impl Order {
     }
 }
 
-/// The progress of some conditions since a moment. `observe` must get every event from then on.
+/// Tracks a set of conditions over time. It must be given every event from its creation on.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Progress {
     conditions: Vec<Condition>,
@@ -295,7 +295,7 @@ impl Progress {
         self.conditions.iter().map(one).collect()
     }
 
-    /// Whether the conditions can hold no more, because something was seen too often.
+    /// Whether the conditions can no longer be met, because a pattern was seen too often.
     #[must_use]
     pub fn is_lost(&self) -> bool {
         let mut conditions = self.conditions.iter();

@@ -3,7 +3,7 @@
 
 use core::ops::Range;
 
-/// The pieces of a list that are left out on trial: first halves, then ever smaller ones.
+/// The pieces to try removing from a list: first halves, then ever smaller ones.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Pieces {
     size: usize,
@@ -30,7 +30,7 @@ impl Pieces {
             .then(|| self.from..(self.from + self.size).min(length))
     }
 
-    /// The last piece is needed, so the next one comes after it.
+    /// Keeps the piece that was just tried, and moves on to the one after it.
     pub fn needed(&mut self) {
         self.from += self.size;
     }

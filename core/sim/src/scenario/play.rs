@@ -22,7 +22,7 @@ pub enum ScriptError {
     Until(String),
     /// The healed cluster does not recover.
     Recovery(String),
-    /// The digest is another one.
+    /// The digest differs from the expected one.
     Digest(String),
 }
 
@@ -102,7 +102,7 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
 }
 
 /// Plays a whole script, and returns the cluster at its end. The lines that only stories in
-/// `tests/scripts` have are skipped: their head, their outcome, and what they print.
+/// `tests/scripts` have are skipped: their header, their outcome, and what they print.
 ///
 /// # Errors
 /// The first line that fails, and why.
@@ -120,7 +120,7 @@ pub fn play(text: &str) -> Result<Sim, String> {
             (sim, "nodes") => parse_settings(&words).map(|(config, seed)| {
                 *sim = Some(Sim::launch(config, seed));
             }),
-            // The head of a story.
+            // The header of a story.
             (None, _) => continue,
             (Some(sim), _) => play_line(sim, &words).map_err(ScriptError::text),
         };

@@ -1,5 +1,5 @@
-//! Looks for a run that shows something. The search draws damage for one seed after the other, and
-//! shortens the first run that reaches the goal. It works in slices.
+//! Searches for a run that reaches a goal. It draws random faults for one seed after another, and
+//! shrinks the first run that succeeds. The work is done in slices.
 
 use alloc::string::String;
 use alloc::vec;
@@ -57,7 +57,7 @@ impl Wanted {
         }
     }
 
-    /// The lines that damage is drawn from, and the fewest and most lines of a run.
+    /// The script lines that faults are drawn from, and the minimum and maximum number per run.
     const fn damage(self) -> (&'static [&'static str], u64, u64) {
         match self {
             Self::TwoLeaders => (
@@ -105,15 +105,15 @@ impl Intervene for Line {
     }
 }
 
-/// The first second belongs to the first election. Damage comes in the seconds after that, and the
-/// run goes on for some more.
+/// The first second is left to the first election. Faults follow in the next few seconds, and the
+/// run continues for a few more.
 const QUIET: Span = Span::from_ms(1_000);
 const DAMAGE: Span = Span::from_ms(4_000);
 const AFTER: Span = Span::from_ms(4_000);
-/// The random stream of the damage.
+/// The random stream of the faults.
 const STREAM: u64 = 9;
 
-/// A search under way.
+/// A search in progress.
 pub struct Search {
     wanted: Wanted,
     nodes: u8,
@@ -215,11 +215,11 @@ impl Search {
         shortened.or(self.longest.as_ref().map(|(_, record)| record))
     }
 
-    /// Draws the damage for the next seed.
+    /// Draws the faults for the next seed.
     fn draw(&mut self) -> Option<Trial<Line>> {
         let seed = self.seed.wrapping_add(self.tried);
         let mut config = SimSettings::new(self.nodes);
-        // The page can let such a cluster go on, and give its clients work.
+        // The page can continue the resulting run, and may then start a workload.
         config.workload = Some(Workload {
             ops_per_second: 0,
             ..Workload::default()

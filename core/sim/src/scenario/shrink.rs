@@ -1,6 +1,6 @@
-//! Makes a run short: it keeps as few interventions as the goal needs, and takes as little time.
-//! Pieces are left out as long as the run still reaches its goal. Then links and disks become
-//! calmer and the cluster smaller, where that is allowed. At last the interventions come sooner.
+//! Shrinks a run to as few interventions and as little time as its goal needs. First it removes
+//! interventions while the run still reaches the goal. Then it makes links and disks more reliable
+//! and the cluster smaller, where that is allowed. Finally it shortens the waits.
 //!
 //! This works because each cause has a random stream of its own: without one intervention, a run is
 //! the same up to the moment of that intervention. The work is done in slices, so that a page can
@@ -18,13 +18,13 @@ use crate::base::time::{Span, Time};
 use crate::sim::swarm::Failure;
 use crate::sim::{SimAction, SimSettings};
 
-/// The usual limit of runs.
+/// The default limit on the number of runs.
 const RUNS: u32 = 400;
 /// How much longer a run with fewer interventions may take to reach its goal.
 const LONGER: Span = Span::from_ms(2_000);
-/// The shortest wait that is worth a run.
+/// The smallest time saving that is worth another run.
 const WAIT: Span = Span::from_ms(5);
-/// How often a wait that is needed is halved, to leave out a part of it.
+/// How often the part of a wait to remove is halved before giving up.
 const HALVES: u32 = 3;
 /// The fewest members of a cluster.
 const FEWEST: u8 = 3;
@@ -32,17 +32,17 @@ const FEWEST: u8 = 3;
 /// The kind of run that is tried next.
 #[derive(Clone)]
 enum Stage {
-    /// The run as it was.
+    /// The original run.
     Whole,
     /// Without some interventions. `before` is their number at the beginning of this pass; passes
     /// go on until one leaves none out.
     Fewer { pieces: Pieces, before: usize },
-    /// In a calmer world, by the change with this number.
+    /// With less network or disk noise, by applying the change at this index of `CALMER`.
     Calmer { change: usize, changed: bool },
     /// In a cluster of this size, perhaps with twice the time, because fewer members may need more.
     Smaller { nodes: u8, slow: bool },
-    /// With less time before the intervention at this place: without a part of the wait, where 1
-    /// stands for a half and 2 for a quarter.
+    /// With a shorter wait before the intervention at index `place`. `part` 1 removes half of the
+    /// wait, and 2 a quarter.
     Sooner { place: usize, part: u32 },
 }
 
@@ -57,7 +57,7 @@ impl Stage {
 pub(super) struct FailingRun {
     pub(super) config: SimSettings,
     pub(super) interventions: Vec<(Time, SimAction)>,
-    /// The end of its time.
+    /// Its time limit.
     pub(super) until: Time,
     pub(super) failure: Failure,
 }
@@ -74,7 +74,7 @@ pub struct Shrink {
     stage: Stage,
     /// Whether the cluster may have fewer members.
     may_be_smaller: bool,
-    /// The configuration of the run under way, if it is a new one.
+    /// The configuration of the run in progress, if it is a new one.
     tried: Option<SimSettings>,
     trial: Option<Trial<SimAction>>,
     runs: u32,
@@ -114,7 +114,7 @@ impl Shrink {
         })
     }
 
-    /// Allows fewer members. Those that an intervention happens to stay.
+    /// Allows shrinking the cluster. Members that an intervention targets are kept.
     #[must_use]
     pub fn with_fewer_members(self) -> Self {
         Self {
@@ -196,7 +196,7 @@ impl Shrink {
             self.config = config;
         }
         if let Some(failure) = trial.judge.failure() {
-            // A broken invariant ends the run; a cluster that does not recover had all of its time.
+            // A broken invariant ends the run early. A failure to recover needs the full time.
             let failed = self.config.start + failure.after;
             self.until = trial.until().min(failed);
             self.failure = Some(failure.clone());
@@ -213,7 +213,7 @@ impl Shrink {
         }
     }
 
-    /// Keeps what the goal needs, and goes on to the next attempt.
+    /// Records that the last attempt missed the goal, and moves on to the next one.
     fn reject(&mut self) {
         self.tried = None;
         match &mut self.stage {
@@ -238,7 +238,7 @@ impl Shrink {
         };
         self.runs += 1;
         let last = interventions.last().map(|(last, _)| *last);
-        // A run that was stretched gets all of its time.
+        // Extend the time limit to cover the last intervention.
         let until = match (&self.judge, last) {
             (Judge::Failure { .. }, Some(last)) => self.until.max(last),
             (_, Some(last)) => self.until.max(last + LONGER),
@@ -272,8 +272,8 @@ impl Shrink {
                     };
                 }
                 Stage::Calmer { change, changed } => {
-                    // Only failures may be moved into a calmer world; other runs are shown in their
-                    // own.
+                    // Only failing runs may get calmer settings. Other runs are shown with their
+                    // original ones.
                     let is_failure = matches!(self.judge, Judge::Failure { .. });
                     if let Some(calm) = CALMER.get(*change).filter(|_| is_failure) {
                         let mut config = self.config.clone();
@@ -309,8 +309,8 @@ impl Shrink {
         }
     }
 
-    /// All interventions, in a cluster of at least this size. Members that an intervention happens
-    /// to come first.
+    /// All interventions, in a cluster of at least this size. Members that an intervention targets
+    /// get the lowest IDs.
     fn in_smaller_cluster(&mut self, nodes: u8, slow: bool) -> Option<Vec<(Time, SimAction)>> {
         let mut copy = self.interventions.clone();
         let named = copy.iter_mut().flat_map(|(_, one)| one.about());
@@ -333,7 +333,8 @@ impl Shrink {
         Some(self.interventions.iter().map(renumbered).collect())
     }
 
-    /// All interventions, but from one place on sooner by a part of the wait before it.
+    /// Shortens the wait before the intervention at index `place`, moving all later ones forward
+    /// too.
     fn sooner(&mut self, mut place: usize, mut part: u32) -> Option<Vec<(Time, SimAction)>> {
         loop {
             let at = self.interventions.get(place)?.0;
@@ -365,7 +366,7 @@ const fn longer(goal: &Goal) -> Span {
     }
 }
 
-/// Changes that make the world of a run calmer.
+/// Changes to the settings that each remove a source of noise from a run.
 const CALMER: [fn(&mut SimSettings); 9] = [
     |config| config.voters = None,
     |config| config.link.loss_per_mille = 0,

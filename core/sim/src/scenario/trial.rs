@@ -10,7 +10,7 @@ use crate::sim::{Sim, SimAction, SimSettings};
 /// The most events of a trial.
 const EVENTS: u64 = 200_000;
 
-/// A run under way.
+/// A run in progress.
 pub(super) struct Trial<I> {
     pub(super) sim: Sim,
     pub(super) judge: Judge,

@@ -1,5 +1,5 @@
-//! Writes the settings of a run and its interventions as lines of a script. `intervention` reads
-//! the same words.
+//! Writes the settings of a run and its interventions as lines of a script. `parse::intervention`
+//! parses them.
 
 use alloc::format;
 use alloc::string::String;
@@ -14,8 +14,8 @@ use crate::recipe::lock::Kind;
 use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
 use crate::sim::{ClientId, SimAction, SimSettings, Workload};
 
-/// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual
-/// ones.
+/// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the
+/// defaults.
 #[must_use]
 pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     let mut usual = SimSettings::new(config.nodes);
@@ -98,7 +98,7 @@ fn workload_text(workload: &Workload) -> String {
     text
 }
 
-/// An intervention as a line of a script. `None` if scripts have no words for it.
+/// An intervention as a line of a script. `None` if there is no syntax for it.
 #[must_use]
 pub fn action_line(intervention: &SimAction) -> Option<String> {
     Some(match intervention {

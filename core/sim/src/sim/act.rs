@@ -225,7 +225,7 @@ impl Sim {
         self.clients.insert(id, client);
     }
 
-    /// Loses the messages under way between a member and all others.
+    /// Loses the messages in flight between a member and all others.
     pub(crate) fn cut_off_member(&mut self, id: NodeId) {
         for other in self.nodes() {
             self.cut_off(id, other);
@@ -233,7 +233,7 @@ impl Sim {
         }
     }
 
-    /// Loses the messages under way on a direction that went down.
+    /// Loses the messages in flight on a direction that went down.
     fn cut_off(&mut self, from: NodeId, to: NodeId) {
         for flight in self.net.take_between(from, to) {
             self.lost(flight, LossReason::Cut);

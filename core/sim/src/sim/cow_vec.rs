@@ -1,5 +1,5 @@
-//! A numbered sequence that grows at the end and can lose items at both ends. It is kept in shared
-//! chunks: a clone copies a few pointers, and a change after it copies one chunk.
+//! A sequence that grows at the end, can be trimmed at both ends, and keeps its items' indexes. It
+//! is stored in shared chunks: a clone copies a few pointers, and a later change copies one chunk.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -9,9 +9,9 @@ use crate::base::cow_deque::CowDeque;
 /// A sequence of chunks with `CHUNK` items each. Large items need smaller chunks.
 #[derive(Clone, Debug)]
 pub(crate) struct CowVec<T, const CHUNK: u64 = 32> {
-    /// Number of the first item of the first chunk.
+    /// The index of the first item of the first chunk.
     origin: u64,
-    /// Number of the first item of the sequence.
+    /// The index of the first item of the sequence.
     first: u64,
     /// The index after the last item.
     next: u64,
@@ -20,7 +20,7 @@ pub(crate) struct CowVec<T, const CHUNK: u64 = 32> {
 }
 
 impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
-    /// An empty sequence whose first item will have this number.
+    /// An empty sequence whose first item will have this index.
     pub(crate) const fn new(first: u64) -> Self {
         Self {
             origin: first,
@@ -34,7 +34,7 @@ impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
         self.first
     }
 
-    /// The number that the next item will get.
+    /// The index that the next item will get.
     pub(crate) const fn next(&self) -> u64 {
         self.next
     }
@@ -73,7 +73,7 @@ impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
             Some(chunk) if place != 0 => match Arc::get_mut(chunk) {
                 Some(chunk) => chunk.push(item),
                 None => {
-                    // A clone of the vector would have no room for later items.
+                    // Cloning the vector would leave no spare capacity for later items.
                     let mut own = Vec::with_capacity(CHUNK as usize);
                     own.extend_from_slice(chunk);
                     own.push(item);
@@ -88,7 +88,7 @@ impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
         }
     }
 
-    /// Removes the items from this number on.
+    /// Removes the items from this index on.
     pub(crate) fn truncate(&mut self, from: u64) {
         if self.next <= from {
             return;
@@ -111,7 +111,7 @@ impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
         self.next = from;
     }
 
-    /// Removes the items before this number. If none is left, the next item gets this number.
+    /// Removes the items before this index. If none is left, the next item gets this index.
     pub(crate) fn drop_before(&mut self, number: u64) {
         if number <= self.first {
             return;

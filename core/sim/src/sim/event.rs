@@ -42,7 +42,7 @@ pub enum EventDetail {
     },
     /// A message arrived.
     Delivered {
-        /// The message's number.
+        /// The message's ID.
         flight: FlightId,
         /// The sender.
         from: End,
@@ -55,7 +55,7 @@ pub enum EventDetail {
     },
     /// A message was lost.
     Lost {
-        /// The message's number.
+        /// The message's ID.
         flight: FlightId,
         /// The sender.
         from: End,
@@ -65,7 +65,7 @@ pub enum EventDetail {
         sent: Time,
         /// The content of the message.
         body: PacketBody,
-        /// How far the message had come, in thousandths of its way.
+        /// How far the message had travelled, in thousandths of the distance.
         at_per_mille: u32,
         /// Why the message was lost.
         why: LossReason,
@@ -112,7 +112,7 @@ pub enum EventDetail {
 /// Why a message was lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LossReason {
-    /// The link lost the message by chance.
+    /// The link dropped the message at random.
     Chance,
     /// The link is cut.
     Cut,
@@ -120,7 +120,7 @@ pub enum LossReason {
     Down,
     /// `SimAction::DropFlight` dropped the message.
     Dropped,
-    /// One end does not admit the other, which is no member or has lost its disk.
+    /// One end rejects the other, which is not a member or has lost its disk.
     NotAdmitted,
 }
 
@@ -178,7 +178,7 @@ pub enum ClientEvent {
     },
     /// The client was notified of a change that it watches.
     Watch(WatchEvent),
-    /// A recipe of the client has news.
+    /// One of the client's recipes emitted an event.
     Recipe(RecipeEvent),
     /// The client wrote to the store that a lock protects, because it believes that it holds the
     /// lock.
@@ -216,7 +216,7 @@ pub enum CallEnd {
     Returned {
         /// When the reply arrived.
         time: Time,
-        /// The zxid of the state that the reply rests on.
+        /// The zxid of the state that the reply reflects.
         zxid: Index,
         /// The reply.
         reply: Reply,

@@ -20,7 +20,7 @@ impl Sim {
         conn
     }
 
-    /// Sends a request on a connection, or its end.
+    /// Sends a request on a connection, or closes the connection.
     pub fn guest_sends(&mut self, node: NodeId, packet: PacketBody) {
         self.net.client_sends(self.now, GUEST, node, packet);
     }

@@ -1,6 +1,6 @@
-//! Counts the rare moments at which a fault meets one of a server's own mechanisms, or a client
-//! takes a rare path through the API. Only members that run as shipped count: with a server's
-//! optimisations, at the newest feature level.
+//! Counts the rare cases in which a fault interacts with one of a server's own mechanisms, or a
+//! client takes a rare path through the API. Only members that run as shipped count: with a
+//! server's optimisations, at the newest feature level.
 
 use core::mem;
 
@@ -72,7 +72,7 @@ hard_paths! {
     reconfigs_abandoned,
 }
 
-/// What a member's process was in the middle of after its last step.
+/// What a member's process had in progress after its last step.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Trail {
     /// The latest state that it has shown to a client.

@@ -8,7 +8,7 @@ pub(crate) const fn mix(hash: u64, value: u64) -> u64 {
     x.wrapping_mul(0xD6E8_FEB8_6659_FD93)
 }
 
-/// Adds bytes and their number to a hash.
+/// Adds bytes and their length to a hash.
 pub(crate) fn mix_bytes(mut hash: u64, bytes: &[u8]) -> u64 {
     hash = mix(hash, bytes.len() as u64);
     let (words, rest) = bytes.as_chunks::<8>();

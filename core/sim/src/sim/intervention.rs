@@ -1,5 +1,5 @@
-//! The interventions that a person, a script or a fault can make. Links store a variant by its
-//! position, so new variants are only added at the end.
+//! The interventions that a person, a script or a fault can make. Shared URLs store a variant by
+//! its position, so new variants are only added at the end.
 
 use alloc::string::String;
 use alloc::vec;
@@ -17,8 +17,8 @@ use crate::request::Request;
 /// A change to a running cluster. Variants that can be undone name their opposite.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SimAction {
-    /// Ends a member's process, with chance deciding which records survive that were not synced.
-    /// `Restart` starts it again.
+    /// Kills a member's process. A random prefix of its unsynced records survives. `Restart` starts
+    /// it again.
     Kill(NodeId),
     /// Ends a member's process. Exactly `keep` of the records that were not synced survive.
     Crash {
@@ -29,16 +29,15 @@ pub enum SimAction {
     },
     /// Boots a member that is down from its disk. The opposite of `Kill`.
     Restart(NodeId),
-    /// Pauses a member's process, and what arrives waits. `Resume` ends this.
+    /// Pauses a member's process, and queues its inputs. `Resume` ends this.
     Pause(NodeId),
-    /// Lets a paused process go on, which gets all that has waited in one call. The opposite of
-    /// `Pause`.
+    /// Resumes a paused process, which gets all queued inputs in one call. The opposite of `Pause`.
     Resume(NodeId),
     /// Cuts all links between a member and the others; clients still reach it. `Rejoin` ends this.
     Isolate(NodeId),
     /// Lets an isolated member reach the others again. The opposite of `Isolate`.
     Rejoin(NodeId),
-    /// Cuts one direction of a link, and loses the messages under way there. `Heal` ends this.
+    /// Cuts one direction of a link, and loses the messages in flight there. `Heal` ends this.
     Cut {
         /// The sending member.
         from: NodeId,
@@ -84,22 +83,22 @@ pub enum SimAction {
         /// The chance, per mille.
         per_mille: u32,
     },
-    /// Loses a message under way. On a client connection the connection breaks with it.
+    /// Loses a message in flight. On a client connection the connection breaks with it.
     DropFlight(FlightId),
-    /// Delays a message under way. Later messages of the same client connection wait for it.
+    /// Delays a message in flight. Later messages of the same client connection wait for it.
     DelayFlight {
         /// The message.
         flight: FlightId,
         /// The additional delay.
         by: Span,
     },
-    /// Sends a copy of a message under way. Has no effect on a client connection.
+    /// Sends a copy of a message in flight. Has no effect on a client connection.
     DuplicateFlight(FlightId),
-    /// Delivers a message under way at once, with the earlier ones of the same client connection.
+    /// Delivers a message in flight at once, with the earlier ones of the same client connection.
     DeliverFlight(FlightId),
     /// Stops a disk from answering. `ThawDisk` ends this.
     FreezeDisk(NodeId),
-    /// Lets a frozen disk go on. The opposite of `FreezeDisk`.
+    /// Lets a frozen disk continue. The opposite of `FreezeDisk`.
     ThawDisk(NodeId),
     /// Sets the latency of a disk's syncs.
     SlowDisk {
@@ -112,12 +111,12 @@ pub enum SimAction {
     },
     /// Makes a member campaign at once.
     Campaign(NodeId),
-    /// Makes a member take a snapshot and cut its log.
+    /// Makes a member take a snapshot and compact its log.
     TakeSnapshot(NodeId),
     /// Adds a client, which opens a session on this member first, and later on any that it reaches.
     /// `CloseClient` ends this.
     OpenClient {
-        /// An unused number below 1,000.
+        /// An unused ID below 1,000.
         client: ClientId,
         /// The member that the client tries first.
         node: NodeId,
@@ -140,13 +139,13 @@ pub enum SimAction {
         /// Operations per virtual second of all these clients together.
         ops_per_second: u32,
     },
-    /// Stops the faults that come by themselves (false), or lets them go on (true).
+    /// Disables (false) or enables (true) random faults.
     Faults(bool),
     /// Makes a leader transfer its leadership. `CancelTransfer` ends this.
     Transfer {
         /// The leader.
         from: NodeId,
-        /// The next leader. `None` for the member whose log is furthest.
+        /// The next leader. `None` for the member with the longest log.
         to: Option<NodeId>,
     },
     /// Makes a leader keep its leadership after all. The opposite of `Transfer`.
@@ -166,8 +165,7 @@ pub enum SimAction {
     Wipe(NodeId),
     /// Pauses a client's process, while the timeout of its session runs. `ResumeClient` ends this.
     PauseClient(ClientId),
-    /// Lets a paused client go on, which then handles what has arrived. The opposite of
-    /// `PauseClient`.
+    /// Resumes a paused client, which then handles what has arrived. The opposite of `PauseClient`.
     ResumeClient(ClientId),
     /// Gives a command to a recipe of a client.
     Recipe {
@@ -176,7 +174,7 @@ pub enum SimAction {
         /// The command.
         command: RecipeCommand,
     },
-    /// Makes one direction of a link hold back all messages, also those under way. `Unclog` ends
+    /// Makes one direction of a link hold back all messages, also those in flight. `Unclog` ends
     /// this.
     Clog {
         /// The sending member.
@@ -209,7 +207,7 @@ pub enum SimAction {
     },
     /// Adds a client as `OpenClient` does, with settings of its own.
     OpenClientWith {
-        /// An unused number below 1,000.
+        /// An unused ID below 1,000.
         client: ClientId,
         /// The members that the client knows, in the order in which it tries them.
         servers: Vec<NodeId>,
@@ -217,12 +215,12 @@ pub enum SimAction {
         timeout_ms: u32,
         /// Whether the client accepts a member without a leader, for reads.
         read_only: bool,
-        /// Whether the client repeats, by number, the requests that a lost connection left without
-        /// a reply. Each change is then made once; otherwise the outcome stays unknown.
+        /// Whether the client resends unanswered requests with their sequence numbers after a
+        /// reconnect. Each change is then applied once; otherwise its outcome stays unknown.
         repeat: bool,
     },
     /// Makes a client write to the store that a lock protects, if the client believes that it holds
-    /// the lock. The store lies outside of the cluster, and knows nothing of sessions.
+    /// the lock. The store is external to the cluster, and knows nothing of sessions.
     Store {
         /// The client. A paused client writes when it resumes, before it handles what has arrived.
         client: ClientId,
@@ -299,8 +297,8 @@ impl SimAction {
         copy
     }
 
-    /// The members that the intervention happens to. Those that a client knows or an operator asks
-    /// for are not among them.
+    /// The members that the intervention targets. This excludes those in a client's server list or
+    /// in a requested configuration.
     pub(crate) fn about(&mut self) -> Vec<&mut NodeId> {
         match self {
             Self::Kill(id)

@@ -1,5 +1,5 @@
-//! What operators and the server's driver do beside interventions: upgrades, restores, and setting
-//! clocks.
+//! What operators and the server's driver do apart from interventions: upgrades, restores and clock
+//! changes.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -26,7 +26,7 @@ impl Sim {
         }
     }
 
-    /// What a node is told before its first step.
+    /// The inputs that a node gets before its first step.
     pub(crate) fn first_notices(&self) -> Vec<NodeInput> {
         let later = self.flaw.filter(|_| self.flaw != self.config.planted);
         let notices = later.map(NodeInput::Plant).into_iter();
@@ -92,8 +92,8 @@ impl Sim {
         ignores
     }
 
-    /// Checks that a member's cluster has not risen above the level of any of its members, and that
-    /// the member serves no session at a level without leases.
+    /// Checks that the cluster's feature level, as this member sees it, is supported by all
+    /// members, and that the member serves no session at a level without leases.
     pub(crate) fn judge_level(&mut self, id: NodeId) {
         let Some(view) = self.node(id) else {
             return;

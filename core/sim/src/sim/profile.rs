@@ -1,4 +1,5 @@
-//! The configuration of a run: the cluster, and how rough its world is. All chances are per mille.
+//! The settings of a run: the cluster, and how unreliable its environment is. All probabilities are
+//! per mille.
 
 use alloc::vec::Vec;
 
@@ -8,7 +9,7 @@ use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
 
-/// All that a run starts from, beside its seed.
+/// Everything that determines a run, apart from its seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SimSettings {
     /// The number of members, 1 to 9. Members are numbered from 1.
@@ -27,9 +28,9 @@ pub struct SimSettings {
     pub client_link: LinkProfile,
     /// The state of every disk at the start.
     pub disk: DiskProfile,
-    /// The clients that work by themselves. `None` for no such clients.
+    /// The clients that send random requests. `None` for no such clients.
     pub workload: Option<Workload>,
-    /// The faults that come by themselves. `None` for no such faults.
+    /// The random faults. `None` for no such faults.
     pub faults: Option<Faults>,
     /// A planted bug of every member. It has no effect without the feature `planted`.
     pub planted: Option<Flaw>,
@@ -47,13 +48,13 @@ pub struct SimSettings {
     /// What each member's memory budget allows the tree and the log. The last value also applies to
     /// further members. With none, members have no budget and report no facts.
     pub(crate) shares: Vec<u64>,
-    /// Whether disks fill up, and files and snapshots get damaged, until
+    /// Whether disks randomly fill up, and files and snapshots get damaged, until
     /// `SimAction::Faults(false)`.
     pub(crate) mishaps: bool,
 }
 
 impl SimSettings {
-    /// A calm cluster as a new real one runs: with a server's settings.
+    /// A fault-free cluster with the settings of a real server.
     #[must_use]
     pub fn as_shipped(nodes: u8) -> Self {
         let paper = Self::new(nodes);
@@ -149,7 +150,7 @@ pub struct DiskProfile {
     pub max: Span,
 }
 
-/// Clients that work by themselves, one call after the other, and check each reply.
+/// Clients that send random requests, one at a time, and check each reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Workload {
     /// The number of clients.
@@ -161,8 +162,8 @@ pub struct Workload {
     pub write_per_mille: u32,
     /// The session timeout that the clients ask for.
     pub timeout_ms: u32,
-    /// Whether the clients repeat the requests that a lost connection left without a reply. If not,
-    /// the outcomes of these calls stay unknown, as with ZooKeeper's clients.
+    /// The random faults of a run. Each fault's kind is drawn by these weights; a kind with weight
+    /// 0 never occurs.
     pub repeat: bool,
 }
 
@@ -222,7 +223,7 @@ pub struct Faults {
     pub snapshot: u32,
     /// A member campaigns.
     pub campaign: u32,
-    /// The leader transfers its leadership to a member that chance picks.
+    /// The leader transfers its leadership to a random member.
     pub transfer: u32,
     /// An operator asks for another configuration.
     pub members: u32,
@@ -231,7 +232,6 @@ pub struct Faults {
     /// A member loses its disk and is added again later. This happens only while all other members
     /// have kept theirs.
     pub wipe: u32,
-    /// Members end and restart within moments, one after the other, in the middle of the elections
-    /// that follow.
+    /// Members crash and restart in quick succession, during the elections that this causes.
     pub bounce: u32,
 }

@@ -53,15 +53,15 @@ use crate::trace::CallTrace;
 pub const EVENTS: u64 = 10_000;
 /// The shortest safety phase, in virtual time.
 pub const TIME: Span = Span::from_ms(20_000);
-/// Events after which a run counts as stuck: the time of the simulator hardly passes then.
+/// The number of events after which a run counts as stuck, because virtual time barely advances.
 const MOST_EVENTS: u64 = 2_000_000;
-/// Events between two looks at the log.
+/// The number of events between two scans of the event log.
 const SLICE: u64 = 512;
 
 /// How to run a seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SeedOptions {
-    /// The first members of the cluster. `None` draws 1 to 7, most often 3 or 5.
+    /// The initial number of members. `None` draws 1 to 7, most often 3 or 5.
     pub nodes: Option<u8>,
     /// The families of faults. `Mixed` draws them.
     pub profile: Profile,
@@ -112,7 +112,7 @@ pub struct Failure {
 pub struct SeedOutcome {
     /// The seed.
     pub seed: u64,
-    /// The cluster and its families of faults, for people.
+    /// A human-readable description of the cluster and its families of faults.
     pub plan: String,
     /// The number of events.
     pub events: u64,
@@ -166,7 +166,7 @@ pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
     let mut sim = Sim::launch(config, seed);
     let mut rng = Rng::stream(seed, 16);
     let level = sim.settings().level.max(OLDEST_LEVEL);
-    // An operator's raise may also meet the leader's own.
+    // An operator's request to raise the level may race with the leader's automatic one.
     let upgrades = sim.settings().level < FEATURE_LEVEL && rng.chance(600);
     if upgrades && level < FEATURE_LEVEL && mix_versions(&mut sim, level, &mut rng) {
         plan += ", mixed versions";
@@ -196,7 +196,7 @@ pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
     gathered.reached.close(&sim);
     let forgotten = sim.forgotten();
     if failure.is_none() && options.profile != Profile::Calm {
-        // A fault phase's deadlines are for a cluster that can take its writes.
+        // The fault phase's deadlines assume that memory budgets do not refuse its writes.
         sim.raise_budgets();
         if rng.chance(500) {
             failure = FaultPhase::run(&mut sim, &mut gathered, rng, None, &mut plan);

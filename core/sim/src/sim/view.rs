@@ -1,5 +1,5 @@
-//! The visible state of a simulated cluster beside its nodes: messages under way, links, disks and
-//! clients.
+//! The visible state of a simulated cluster apart from its nodes: messages in flight, links, disks
+//! and clients.
 
 use alloc::sync::Arc;
 
@@ -12,19 +12,19 @@ use crate::raft::message::Vote;
 use crate::request::{CloseReason, Reply, Request, WatchEvent};
 use crate::wire::message::PeerMessage;
 
-/// The number of a simulated client. Clients of interventions have numbers below 1,000; those of
-/// the workload count up from 1,000.
+/// The ID of a simulated client. Scripted and interactive clients have IDs below 1,000; those of
+/// the workload start at 1,000.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ClientId(pub u32);
 
-/// The number of a message under way. It is unique in a run, and the same whenever the run is
-/// executed again.
+/// The ID of a message in flight. It is unique in a run, and the same each time the run is
+/// executed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FlightId(pub u64);
 
-/// One end of a message's way.
+/// The sender or the receiver of a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum End {
     /// A member.
@@ -33,10 +33,10 @@ pub enum End {
     Client(ClientId),
 }
 
-/// A message under way.
+/// A message in flight.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Packet {
-    /// The message's number.
+    /// The message's ID.
     pub id: FlightId,
     /// The sender.
     pub from: End,
@@ -139,7 +139,7 @@ pub struct DiskView {
     pub waiting: usize,
     /// When the oldest of these writes was handed over.
     pub oldest: Option<Time>,
-    /// When the sync under way will be done.
+    /// When the sync in progress will be done.
     pub syncing_until: Option<Time>,
     /// The vote that would survive a crash at this moment.
     pub vote: Vote,
@@ -154,7 +154,7 @@ pub struct DiskView {
 /// The state of a simulated client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientView {
-    /// The client's number.
+    /// The client's ID.
     pub id: ClientId,
     /// The member that the client is connected to, or is connecting to.
     pub node: Option<NodeId>,

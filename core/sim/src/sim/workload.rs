@@ -1,6 +1,6 @@
-//! Draws what a client of the workload does next: writes to registers that all clients share,
-//! znodes that come and go, a queue, transactions, reads with watches, and the life of its session.
-//! `service` has the rest. Every write carries a mark, by which the oracle knows it.
+//! Draws the next operation of a workload client: writes to shared registers, creates and deletes,
+//! a queue, transactions, reads with watches, and session changes. `service` has the rest. Every
+//! write carries a mark, by which the oracle identifies it.
 
 pub(super) mod client;
 pub(super) mod contender;
@@ -26,7 +26,7 @@ use crate::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, WatchMode,
 };
 
-/// Sequential znodes of a client. Beyond that, the client deletes its oldest.
+/// The most sequential znodes per client. Beyond that, the client deletes its oldest.
 const ITEMS: usize = 6;
 /// Chance that an operation is one of `service`.
 const SERVICE_PER_MILLE: u32 = 250;
@@ -48,7 +48,7 @@ pub(crate) enum Next {
 pub(crate) struct Worker {
     rng: Rng,
     write_per_mille: u32,
-    /// Mean time between two operations. `None` while the workload stands still.
+    /// Mean time between two operations. `None` while the workload is stopped.
     interval: Option<Span>,
     next: Time,
     /// Znodes to create before anything else.
@@ -111,7 +111,7 @@ impl Worker {
         self.service.who()
     }
 
-    /// The worker goes on with another session and has to authenticate again.
+    /// Resets the worker for a new session, in which it must authenticate again.
     pub(crate) const fn begin_anew(&mut self) {
         self.service.begin_anew();
     }
@@ -210,7 +210,7 @@ impl Worker {
         }
     }
 
-    /// Creates, sets or deletes a znode that comes and goes.
+    /// Creates, sets or deletes one of the toggle znodes.
     fn toggle(&mut self, mark: String) -> Op {
         let path = format!("/t{}", self.rng.below(TOGGLES));
         let version = if self.rng.chance(200) {

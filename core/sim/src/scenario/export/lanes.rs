@@ -1,7 +1,7 @@
 //! Draws a run as one picture (SVG). Each member and client has a lane down the page, and each
-//! message an arrow from the row where it was sent to the row where it arrived. Rows follow each
-//! other event by event, not by the clock, so that all have room; times stand at the left. The
-//! title of an arrow tells the content of its message.
+//! message an arrow from the row where it was sent to the row where it arrived. Each event gets a
+//! row, regardless of its time, so that nothing overlaps; times are shown on the left. An arrow's
+//! tooltip shows the content of its message.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -20,7 +20,7 @@ const LANE: u64 = 150;
 const LEFT: u64 = 130;
 /// The room for names above the first row.
 const TOP: u64 = 40;
-/// Rows between two times at the left.
+/// The number of rows between two time labels.
 const TIMES: u64 = 12;
 
 const STYLE: &str = "<style>svg{background:#fff;color:#16242b;font:11px sans-serif}text{fill:currentColor}\
@@ -36,7 +36,7 @@ pub(super) struct Lanes {
     start: Time,
     row: u64,
     hosts: Vec<End>,
-    /// Messages under way, and the rows in which they were sent.
+    /// Messages in flight, and the rows in which they were sent.
     sent: Vec<(FlightId, u64)>,
     /// The role and the term of each member, and the row since which they hold.
     roles: Vec<(&'static str, u64, u64)>,
@@ -79,8 +79,8 @@ impl Lanes {
         self.row
     }
 
-    /// Draws an arrow from a row to the present one. The arrow of a lost message ends after so many
-    /// thousandths of its way.
+    /// Draws an arrow from an earlier row to the current one. A lost message's arrow ends part of
+    /// the way, given in thousandths.
     fn arrow(&mut self, from: (End, u64), to: End, carried: &PacketBody, lost: Option<u32>) {
         let (x, end) = (self.x(from.0) as i64, self.x(to) as i64);
         let (top, bottom) = (y(from.1), y(self.row));

@@ -27,7 +27,7 @@ pub(super) struct Perfetto {
     start: Time,
     /// The role of each member, and since when.
     roles: Vec<(String, u64)>,
-    /// Messages under way whose beginning was written.
+    /// Messages in flight whose flow start has been written.
     sent: Vec<FlightId>,
     clients: Vec<u64>,
 }
@@ -95,8 +95,7 @@ impl Perfetto {
         );
     }
 
-    /// Whether the beginning of this message was written. The message is not under way from here
-    /// on.
+    /// Removes a message from those in flight. Returns whether its flow start had been written.
     fn left(&mut self, flight: FlightId) -> bool {
         let place = self.sent.iter().position(|sent| *sent == flight);
         place.map(|place| self.sent.swap_remove(place)).is_some()
@@ -235,7 +234,7 @@ impl Writer for Perfetto {
     }
 }
 
-/// Writes a text as a string of JSON.
+/// Quotes a string for JSON.
 fn quoted(text: &str) -> String {
     let mut out = String::from("\"");
     for letter in text.chars() {

@@ -13,7 +13,7 @@ use crate::base::time::Time;
 use crate::scenario::format::{describe, packet_body};
 use crate::sim::{End, EventDetail, FlightId, Packet, Sim, SimEvent};
 
-/// The number of events of each host, by the place of the host. Hosts beyond the end have none.
+/// The event count of each host, by host index. Missing hosts count as zero.
 type Clock = Vec<u64>;
 
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub(super) struct ShiViz {
     carried: Vec<Carried>,
 }
 
-/// A message under way, with the clock of its sender.
+/// A message in flight, with the clock of its sender.
 struct Carried {
     flight: FlightId,
     clock: Clock,
@@ -39,7 +39,7 @@ impl ShiViz {
         })
     }
 
-    /// Writes an event at a host, and returns the host's clock.
+    /// Writes an event at a host, and returns the host's vector clock.
     fn happens(&mut self, at: End, text: &str) -> Clock {
         let place = self.place(at);
         let clock = &mut self.hosts[place].1;
@@ -71,7 +71,7 @@ impl ShiViz {
 
 impl Writer for ShiViz {
     fn sent(&mut self, sim: &Sim, flight: &Packet) {
-        // A copy that was made on the way has the clock of its original.
+        // A duplicate made by the network has the clock of its original.
         let way = (flight.from, flight.to, flight.sent);
         let mut all = self.carried.iter();
         let original = all.find(|one| flight.sent < sim.now() && one.way == way);

@@ -18,7 +18,7 @@ use crate::sim::{ClientId, ClientView, Sim, SimAction, looped_recipe};
 /// The priority of values that scripts put into a queue.
 const PRIORITY: u16 = 100;
 
-/// Stands in front of the numbers of clients without letters.
+/// The name prefix of clients that have a numeric ID instead of a letter.
 const NUMBERED: &str = "client-";
 
 /// Whether a word is the name of a client.
@@ -40,9 +40,9 @@ pub(crate) fn named(name: &str) -> ClientId {
 /// Words that name a client by what it is at a path.
 pub(crate) const ROLES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
 
-/// The name of the client that has this role at a path: it holds the lock, leads or has the value,
-/// it waits for that, or it has nothing to do there. Of two that believe to hold it, one can be
-/// `asleep`: its process is paused.
+/// The name of the client with this role in the recipe at `path`. A `holder` has the lock,
+/// leadership or job, a `waiter` waits for it, and an `idler` does neither. If two clients believe
+/// that they hold it, `asleep` selects the paused one and `awake` the other.
 pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, String> {
     let is_it = |client: &ClientId| {
         let mut here = sim.statuses(*client).filter(|(_, at, _)| *at == path);

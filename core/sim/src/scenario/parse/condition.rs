@@ -1,4 +1,4 @@
-//! The conditions that a script waits for or insists on.
+//! The conditions that a script waits for or asserts.
 
 use alloc::format;
 use alloc::string::String;

@@ -100,10 +100,10 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
 ///
 /// - Members: `kill 1`, `unplug 1`, `isolate leader`, `pause follower`, `restart all`.
 /// - Links: `cut 1->2`, `split 1,2 3,4,5`, `delay 1->2 5ms..15ms`.
-/// - Messages under way: `drop 1->2 append`, `drop 17`.
+/// - Messages in flight: `drop 1->2 append`, `drop 17`.
 /// - Clients, by a letter or a number: `a at 2`, `client-7 create /x v`. `holder /l kill` names the
 ///   client that holds the lock at a path.
-/// - `raw` and bytes for interventions without words.
+/// - `raw` and encoded bytes, for interventions that have no script syntax.
 ///
 /// # Errors
 /// The part of the line that cannot be read, or the reason why it cannot be done at this moment.
@@ -259,7 +259,8 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<SimAction, String> {
 pub(crate) fn line(sim: &Sim, intervention: &SimAction) -> String {
     if let Some(line) = write::action_line(intervention) {
         let words: Vec<&str> = line.split_whitespace().collect();
-        // A value with a blank has no words. A quote could end the string of an exported test.
+        // The syntax cannot express a value with a space, and a quote could end the string literal
+        // of an exported test.
         if !line.contains('"')
             && parse_actions(sim, &words).is_ok_and(|read| read[..] == [intervention.clone()])
         {
@@ -300,7 +301,7 @@ fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<SimAction>, String> {
     Ok(cuts)
 }
 
-/// The first message under way of a kind and direction.
+/// The first message in flight of a kind and direction.
 pub(crate) fn find(sim: &Sim, on: &str, kind: &str) -> Result<FlightId, String> {
     let (from, to) = link(sim, on)?;
     let fits = |flight: &&Packet| {

@@ -1,4 +1,4 @@
-//! What a server decides without its node: which unidentified connections get a place (`port`),
+//! What a server decides without its node: which unidentified connections get a slot (`port`),
 //! which HTTP requests are within the limits (`http`), and how long an export may pause
 //! (`downloads`). No cluster is needed.
 

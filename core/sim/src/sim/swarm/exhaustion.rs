@@ -1,5 +1,5 @@
-//! A healthy cluster whose machines run short of memory or disk space. The members get only facts,
-//! and must draw the right conclusions from them.
+//! A healthy cluster whose machines run short of memory or disk space. The members get only
+//! measurements, and must react correctly.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,7 +21,7 @@ use crate::sim::{CallEnd, ClientId, LinkProfile, Property, Sim, SimAction, SimSe
 const TICK: Span = Span::from_ms(25);
 /// The time for anything that a healthy cluster does.
 const TIMEOUT: Span = Span::from_ms(15_000);
-/// After this time, every member has heard what each other one has concluded.
+/// After this time, every member has received every other member's status report.
 const TWO_REPORTS: Span = Span::from_ms(2_100);
 const LIGHT: ClientId = ClientId(1);
 const HEAVY: ClientId = ClientId(2);
@@ -255,7 +255,8 @@ impl Run {
         for _ in 0..writes {
             self.expect(Op::set_data("/light", Some(value.clone()), -1), None)?;
         }
-        // A quiet snapshot needs a whole turn, so only the full disk explains an earlier one.
+        // On a quiet server, a snapshot waits for a whole turn, so an earlier one must be due to
+        // the full disk.
         let limit = space.map_or(TIMEOUT, |_| TWO_REPORTS);
         self.sim.nodes().for_each(|id| self.set_space(id, space));
         let are_saved = |sim: &Sim| sim.views().all(|view| view.snapshot_health().saved > 0);

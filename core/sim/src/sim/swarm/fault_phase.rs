@@ -30,7 +30,7 @@ use crate::request::Request;
 use crate::sim::workload::contender::{Library, Task};
 use crate::sim::{ClientId, ClientView, Property, Sim, SimAction, SimSettings};
 
-/// Time between two looks at the cluster.
+/// The interval at which the cluster is checked.
 const TICK: Span = Span::from_ms(50);
 /// The time that a healthy cluster has for each preparation.
 const SET_UP: Span = Span::from_ms(20_000);
@@ -38,7 +38,7 @@ const SET_UP: Span = Span::from_ms(20_000);
 const TIMEOUT: Span = Span::from_ms(4_000);
 /// The session timeout of the writer, long enough for the slowest disks.
 const WRITER_TIMEOUT: Span = Span::from_ms(40_000);
-/// The two clients of this project that compete for a lock of their own.
+/// The two clients that use our own client library. They compete for a separate lock.
 const OURS: [ClientId; 2] = [ClientId(2), ClientId(3)];
 /// The positions of the contenders.
 const HOLDER: usize = 0;
@@ -173,8 +173,8 @@ impl<'a> FaultPhase<'a> {
     /// Draws a fault that the cluster can survive, the member that it hits, and that member's role.
     fn draw_fault(&mut self) -> Result<(Lasting, NodeId, &'static str), Over> {
         let leader = self.sim.leader().ok_or(Over)?;
-        // With a window of a few entries, slow disks commit less than clients ask for, and no
-        // deadline holds.
+        // With a replication window of a few entries, slow disks cannot keep up with the clients,
+        // so no deadline would hold.
         let (config, usual) = (&self.sim.settings().node, SimSettings::new(1).node);
         let windows = |config: &NodeConfig| {
             (

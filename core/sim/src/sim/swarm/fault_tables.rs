@@ -26,8 +26,8 @@ use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{End, LinkProfile, PacketBody, Sim, SimSettings, Workload, place_of};
 use crate::wire::message::PeerMessage;
 
-/// The longest time without an acknowledged write. A successor that cannot hear the votes keeps its
-/// voters waiting for 4.5 s, and an ordinary election follows.
+/// The longest time without an acknowledged write. A successor that cannot receive the votes keeps
+/// its voters waiting for 4.5 s, and an ordinary election follows.
 const LONGEST_OUTAGE: Span = Span::from_ms(6_000);
 /// The time that the healthy members have to finish the operation and settle on a leader. After
 /// such an outage, an unfit leader that is elected again pauses for 24 s before its next handover.
@@ -40,7 +40,7 @@ const SESSION_TIMEOUT_MS: u32 = 40_000;
 type Stage<T> = (&'static str, fn(&T, &Sim) -> bool);
 
 trait Operation {
-    /// The members involved, each with its part.
+    /// The members involved, each with its role in the operation.
     fn members(&self) -> Vec<(&'static str, NodeId)>;
 
     /// A member that had a fault before the operation started.
@@ -51,7 +51,7 @@ trait Operation {
     /// What the operator does between two ticks.
     fn pursue(&self, _sim: &mut Sim) {}
 
-    /// Whether the operation has got as far as it must while this fault lasts.
+    /// Whether the operation has progressed as far as it must while this fault lasts.
     fn is_finished(&self, sim: &Sim, fault: Fault) -> bool;
 }
 
@@ -172,7 +172,8 @@ fn try_faults<T: Operation>(
         }
         Ok::<_, String>((operation, copies))
     };
-    // By chance, a run may skip a stage, and any change of the core draws other runs.
+    // A run may happen to skip a stage, and any change to the core changes the runs, so try several
+    // seeds.
     let run = (2..=10).fold(pass_stages(1), |run, seed| {
         run.or_else(|_| pass_stages(seed))
     });

@@ -20,8 +20,8 @@ use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
 use crate::sim::{CallEnd, ClientId, End, LinkProfile, Property, Sim, SimAction, place_of};
 
-/// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer
-/// its log.
+/// How many maximum election timeouts a healed cluster may take to recover, in addition to the time
+/// to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
 const HEALED_LINK: LinkProfile = LinkProfile::new(5, 15);
 /// The client that writes to see whether the cluster has recovered.
@@ -80,10 +80,10 @@ pub(super) fn converge(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure
     Some(not_recovered(sim, limit, quiet))
 }
 
-/// Old data has risen by now, without an operator.
+/// Checks that the feature level of old data has been raised by now, without an operator.
 fn check_level(sim: &mut Sim) {
     let level = sim.leader_view().map(|view| view.machine().features());
-    // Members that play an earlier version leave the level to the operator.
+    // Members that emulate an earlier version leave raising the level to the operator.
     let is_mixed = sim.nodes().any(|id| sim.is_old(id));
     if let Some(level) = level.filter(|level| *level < OLDEST_LEVEL && !is_mixed) {
         let text = format!("the cluster stays at feature level {level}");
@@ -91,8 +91,8 @@ fn check_level(sim: &mut Sim) {
     }
 }
 
-/// The time that the window of appends needs for the longest backlog. It is zero unless the seed
-/// has drawn a narrow one.
+/// The time needed to replicate the longest backlog through the window of appends. It is zero
+/// unless the seed drew a narrow window.
 fn transfer_time(sim: &Sim) -> Span {
     let config = &sim.settings().node;
     let window = u64::from(config.inflight_messages).saturating_mul(config.append_bytes);
@@ -176,8 +176,8 @@ fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
     if ENDS_SOON < apart || ENDS_SOON < every {
         return Span(0);
     }
-    // The leader looks twice after the longest time to live, and an election on the way may take as
-    // long again.
+    // The leader needs up to two checks after the longest TTL, and an election in between may
+    // double that.
     let (ttl, _) = sim.oracle.ending();
     let limit = ttl + apart + every.times(2) + Span(sim.settings().node.election_max().0 * 4);
     let limit = limit + Span(limit.0 / 10);
@@ -282,7 +282,7 @@ impl Sim {
             let result = view.machine().read(SessionId(0), &read, &anybody);
             self.oracle.audit(&read, &result, zxid)?;
         }
-        // A message under way may be the missing notification.
+        // A message in flight may be the missing notification.
         let listens = |client: &&Client| {
             let to = End::Client(client.view().id);
             !self.net.flights().any(|flight| flight.to == to)

@@ -61,7 +61,7 @@ fn simulate_fault_phase(seed: u64, kind: FaultPhaseKind, flaw: Option<Flaw>) -> 
             launch_on_old_data(settings, level, seed)
         }
         FaultPhaseKind::Upgrade => {
-            // The previous release may support the newest level. With this bug, members play a
+            // The previous release may support the newest level. With this bug, members emulate a
             // release that has just added that level.
             settings.planted = Some(Flaw::OldLevelKept);
             let mut sim = launch_on_old_data(settings, FEATURE_LEVEL - 1, seed);

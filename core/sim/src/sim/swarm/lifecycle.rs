@@ -1,8 +1,9 @@
-//! The whole life of a few servers, from empty disks on. Each runs the real lifecycle. There can be
-//! several clusters at once, and each is a [`Sim`] with all of its checks (`clusters`).
+//! Simulates the whole lifetime of a few servers, starting with empty disks. Each runs the real
+//! lifecycle. There can be several clusters at once, and each is a [`Sim`] with all of its checks
+//! (`clusters`).
 //!
-//! A run is a birth and a few episodes (`story`). After each, an operator who only follows the
-//! servers' advice must end up with the cluster that was wanted (`operator`).
+//! A run founds a cluster and then plays a few episodes (`story`). After each, an operator who only
+//! follows the servers' advice must end up with the cluster that was wanted (`operator`).
 
 mod clusters;
 mod majority;
@@ -53,7 +54,7 @@ const SERVERS: [NodeId; 6] = [
 /// The result of [`simulate_lifecycle`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LifecycleOutcome {
-    /// The birth and the episodes, for people.
+    /// A human-readable description of the founding and the episodes.
     pub plan: String,
     /// The first failure, if there was one.
     pub failure: Option<Failure>,
@@ -87,9 +88,9 @@ struct World {
     /// The data for `restore` or an import.
     backup: Option<Inheritance>,
 
-    /// Servers crash and are cut off until then.
+    /// Random crashes and partitions occur until this time.
     chaos_until: Time,
-    /// Since when the conditions of `one-history` have been broken on purpose.
+    /// When the preconditions of the `one-history` property were deliberately violated.
     may_split: Option<Time>,
     /// Whether the two clusters may first meet when the new one is too old to yield.
     may_meet_late: bool,
@@ -103,7 +104,7 @@ struct World {
     outcome: LifecycleOutcome,
 }
 
-/// Runs the life of a cluster that this seed draws. A quarter of the swarm's seeds include it.
+/// Runs the cluster lifecycle that this seed draws. A quarter of the swarm's seeds include it.
 #[must_use]
 pub fn simulate_lifecycle(seed: u64, flaw: Option<Flaw>) -> LifecycleOutcome {
     let mut world = World::new(seed, flaw);
@@ -111,7 +112,7 @@ pub fn simulate_lifecycle(seed: u64, flaw: Option<Flaw>) -> LifecycleOutcome {
     world.end()
 }
 
-/// Runs a short life that consists of one episode.
+/// Runs a short lifecycle simulation with a single episode.
 pub(super) fn simulate_episode(
     seed: u64,
     episode: Episode,

@@ -35,21 +35,21 @@ use crate::sim::{LinkProfile, PacketBody, Property, Sim, SimSettings, place_of};
 
 /// How many bytes of a server one byte stands for.
 const SCALE: usize = 32;
-/// Sockets and members are looked at this often.
+/// The interval at which sockets and members are polled.
 const TICK: Span = Span::from_ms(2);
-/// The bytes that a member's thread can copy or hash in one tick: 1 GB a second.
+/// The bytes that a member's thread can copy or hash in one tick: 1 GB per second.
 const WORK_PER_TICK: usize = per_tick(1_000_000_000);
 /// What any step costs, in such bytes: 20 microseconds.
 const STEP_WORK: usize = WORK_PER_TICK / 100;
-/// The bytes that an entry may have beside a request.
+/// The most bytes that an entry may add to its request.
 const BESIDE_REQUEST: u64 = 512;
 
-/// A server's bytes as those of this simulation.
+/// Converts real bytes to simulated bytes.
 const fn scaled(bytes: u64) -> usize {
     bytes as usize / SCALE
 }
 
-/// A server's bytes a second as bytes of this simulation in one tick.
+/// Converts real bytes per second to simulated bytes per tick.
 const fn per_tick(bytes_per_second: u64) -> usize {
     scaled(bytes_per_second / (1_000_000 / TICK.0))
 }
@@ -58,7 +58,7 @@ const fn per_tick(bytes_per_second: u64) -> usize {
 struct Host {
     id: NodeId,
     port: Port,
-    /// The links to all members, by their places.
+    /// The links to all members, by member index.
     links: Vec<Link>,
     /// The work that the thread has yet to finish before its next step.
     owed: usize,
@@ -97,7 +97,8 @@ fn draw_share(workload: Workload, rng: &mut Rng) -> Option<u64> {
         Workload::StalledReaders | Workload::StalledWriters | Workload::Oversized => 1_000,
         // Only without a budget can enough writes be pending to saturate a link.
         Workload::LargeWrites => 500,
-        // With a budget, the allowance would hide a fault in the turns or in a connection's window.
+        // With a budget, its allowance would hide a bug in the turn-taking or in a connection's
+        // window.
         Workload::Herd | Workload::Cache => 500,
         _ => 850,
     });

@@ -1,4 +1,5 @@
-//! The skeleton of every world: what it starts from, and how its script lets time pass and fails.
+//! The scaffolding that all worlds share: their starting state, and helpers to advance time and
+//! report failures.
 
 use alloc::format;
 use alloc::string::String;
@@ -31,12 +32,12 @@ impl SeedRun {
 }
 
 pub(super) trait Phase {
-    /// The time between two looks at a condition.
+    /// The interval at which conditions are polled.
     const TICK: Span;
 
     fn sim(&mut self) -> &mut Sim;
 
-    /// Runs whatever surrounds the cluster, and the phase's own checks.
+    /// Runs the simulated environment around the cluster, and the phase's own checks.
     fn after_tick(&mut self) {}
 
     /// Runs a script, and returns the first violation.
@@ -80,7 +81,7 @@ pub(super) trait Phase {
         self.wait(span, |_| false).map(|_| ())
     }
 
-    /// Violates a property unless a condition holds within `limit`.
+    /// Reports a violation of a property unless a condition holds within `limit`.
     fn demand(
         &mut self,
         property: Property,

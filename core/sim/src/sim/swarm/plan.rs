@@ -85,8 +85,8 @@ struct Families {
 }
 
 impl Families {
-    /// Draws the families that the profile leaves to chance, and adds the names of those that are
-    /// in.
+    /// Draws the families that the profile leaves to chance, and appends the names of the enabled
+    /// ones.
     fn draw(rng: &mut Rng, profile: Profile, names: &mut String) -> Self {
         let mut has = |family: Profile| {
             let drawn = rng.chance(500);
@@ -112,7 +112,7 @@ impl Families {
         }
     }
 
-    /// Makes links and disks as rough as the families say.
+    /// Makes links and disks as unreliable as the families require.
     fn roughen(&self, config: &mut SimSettings, rng: &mut Rng) {
         if self.lossy {
             config.link.loss_per_mille = rng.between(1, 300) as u32;
@@ -164,7 +164,7 @@ impl Families {
     }
 }
 
-/// Draws the cluster and the faults of a seed, and describes them in a line for people.
+/// Draws the cluster and the faults of a seed, and describes them in one human-readable line.
 #[must_use]
 pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
     let mut rng = Rng::stream(seed, 9);

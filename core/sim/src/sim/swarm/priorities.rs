@@ -1,5 +1,5 @@
 //! A cluster with leader priorities whose members keep failing. Each handover must go to a member
-//! that is really sound and has served its wait, and the best member must lead in the end.
+//! that is really healthy and whose back-off has elapsed, and the best member must lead in the end.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -22,7 +22,7 @@ const TICK: Span = Span::from_ms(50);
 const FIRST_WAIT: Span = Span::from_ms(60_000);
 /// The time in which a fault, or its end, shows in the members' reports.
 const NEWS_DELAY: Span = Span::from_ms(4_000);
-/// The time for a sound member to be recognised as one, and to take over.
+/// The time for a healthy member to be recognised as healthy, and to take over.
 const TAKEOVER_LIMIT: Span = Span::from_ms(30_000);
 const SLOW_SYNC: Span = Span::from_ms(200);
 const FAULTS: u64 = 7;
@@ -41,7 +41,8 @@ enum Fault {
     CrashInHandover,
 }
 
-/// What one process can know of the members' earlier leaderships, as a lower bound on their waits.
+/// What one process can know of the members' earlier leaderships, as a lower bound on their
+/// back-offs.
 #[derive(Default)]
 struct History {
     /// The leader that it followed last, and when.
@@ -254,7 +255,7 @@ impl History {
         (*count, *last) = (*count + 1, at.max(*last));
     }
 
-    /// Checks that the target has served its wait. Returns whether it had one.
+    /// Checks that the target's back-off has elapsed. Returns whether it had one.
     fn begin_handover(&mut self, at: Time, to: NodeId) -> Result<bool, String> {
         if let Some((earlier, target)) = self.handover.replace((at, to))
             && !self.has_target_led

@@ -303,7 +303,7 @@ impl Reached {
     }
 }
 
-/// Counts the events since the last look.
+/// Counts the events since the last call.
 pub(super) fn count(sim: &mut Sim, gathered: &mut Gathered) {
     let reached = &mut gathered.reached;
     let leader = sim.leader_view();

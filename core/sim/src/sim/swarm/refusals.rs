@@ -1,5 +1,6 @@
-//! All recipes on a cluster that keeps refusing them: it has a rate limit, a quota or a full tree,
-//! and an operator deletes claims, entries and the whole queue while workers are offline.
+//! Runs all recipes on a cluster that keeps refusing their requests: it has a rate limit, a quota
+//! or a full tree, and an operator deletes claims, entries and the whole queue while workers are
+//! offline.
 
 mod audit;
 
@@ -236,7 +237,7 @@ impl Run {
             _ => znodes(&self.sim, JOBS),
         };
         if znodes.first().is_some_and(|(path, _)| path != JOBS) {
-            // A receipt is deleted only now and then, so that most hits are claims.
+            // A receipt is deleted only now and then, so that most deletions hit claims.
             let spares_receipts = self.rng.chance(800);
             znodes.retain(|(path, _)| !(spares_receipts && is_receipt(path)));
             let index = self.rng.below(znodes.len().max(1) as u64) as usize;
@@ -257,7 +258,8 @@ impl Run {
                 && !(is_current(&self.sim) && znodes(&self.sim, "/jobs/entries/").is_empty())
         {
             if self.sim.now() > until {
-                // If a worker has left its claim behind, that is the better report.
+                // Check for a leftover claim first, because that is the more useful failure to
+                // report.
                 self.end_recipes()?;
                 return self.fail(Property::MajorityCommits, "the queue is not drained".into());
             }
@@ -321,7 +323,8 @@ impl Run {
         Ok(())
     }
 
-    /// No job is gone but by its own verdict or by the operator, and each producer kept its order.
+    /// Checks that jobs disappeared only through their verdict or the operator, and that each
+    /// producer's order was kept.
     fn check_entries(&mut self) -> Flow {
         let values = |prefix| {
             znodes(&self.sim, prefix)
@@ -413,7 +416,7 @@ impl Phase for Run {
         let (Ok(()) | Err(Over)) = self.pass(TICK);
     }
 
-    /// Is not rounded to ticks, so that faults meet the recipes at any moment.
+    /// Advances time without rounding to ticks, so that faults can hit the recipes at any point.
     fn pass(&mut self, span: Span) -> Flow {
         let until = self.sim.now() + span;
         while self.sim.run_until(until, 1) > 0 {

@@ -1,5 +1,5 @@
-//! Faults that wait for their moment, because chance alone rarely hits it, and cuts of the clients'
-//! own links. All are ordinary actions, so a failing run can be shrunk.
+//! Faults that are timed to hit a specific state, which random faults rarely do, and cuts of the
+//! clients' own links. All are ordinary actions, so a failing run can be shrunk.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -10,9 +10,10 @@ use crate::base::time::{Span, Time};
 use crate::node::{PeerState, View};
 use crate::sim::{Faults, Sim, SimAction};
 
-/// The rate of a rush. A reserve forms only while commits follow each other within milliseconds.
+/// The request rate during a burst. Followers go into reserve only while commits are milliseconds
+/// apart.
 const RUSH: u32 = 5_000;
-/// Rushes of one run. More would overflow the clients' histories.
+/// The most bursts per run. More would overflow the clients' histories.
 const RUSHES: u32 = 2;
 
 pub(super) struct TargetedFaults {
@@ -117,7 +118,7 @@ impl TargetedFaults {
     }
 }
 
-/// Watches the leader for up to a second, until it shows a victim.
+/// Polls the leader for up to a second, until `victim` returns a member.
 fn lie_in_wait(sim: &mut Sim, victim: impl Fn(View<'_>) -> Option<NodeId>) -> Option<NodeId> {
     (0..500).find_map(|_| {
         pass(sim, Span::from_ms(2));

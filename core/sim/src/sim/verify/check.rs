@@ -72,8 +72,7 @@ struct Shadow {
     granted: (Term, NodeId),
     /// The last index that the member acknowledged, and in which term. Survives crashes.
     acknowledged: (Term, Index),
-    /// The replica that had this member's number before. Leaders may still count its
-    /// acknowledgements.
+    /// The previous replica with this member ID. Leaders may still count its acknowledgements.
     before: Lost,
     /// The configuration after the last step, which decides what the member commits in the next
     /// one.
@@ -114,7 +113,7 @@ impl Lost {
     }
 }
 
-/// The shadows of all members, and what they have shown together.
+/// The shadows of all members, and the cluster-wide facts derived from them.
 #[derive(Clone)]
 pub(crate) struct Checker {
     shadows: Vec<Shadow>,

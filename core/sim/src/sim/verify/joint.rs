@@ -39,7 +39,7 @@ impl JointChanges {
         let term_at = |index| view.entry(index).map(|entry| entry.id.term);
         let (machine, term) = (view.machine(), view.term());
         let pending = machine.members().pending();
-        // Clients have other rules.
+        // A change that a client requests is subject to other rules.
         let is_operators = pending.is_none_or(|change| !change.is_by_client());
         // An operator can force a removal, but only on the leader that takes the request.
         let may_be_forced = next

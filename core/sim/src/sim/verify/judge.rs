@@ -26,10 +26,11 @@ use crate::base::time::Time;
 use crate::sim::workload::client::{Client, HISTORY};
 use crate::sim::{ClientId, Property, Sim};
 
-/// Unjudged calls that are worth the search for a quiet moment.
+/// How many unchecked calls make it worth searching for a quiet moment, at which no call is in
+/// flight.
 const ENOUGH: u64 = 64;
-/// Unjudged calls of one client. Beyond that a quiet moment is forced: calls under way then count
-/// as never answered.
+/// The most unchecked calls of one client. Beyond that, a quiet moment is forced, and the calls in
+/// flight count as never answered.
 const WAIT: u64 = HISTORY / 2;
 
 impl Sim {
@@ -43,8 +44,8 @@ impl Sim {
         judgement
     }
 
-    /// The judgement, without a change to the run. A long run has one only if `judge_along` was
-    /// called all the time, because clients do not keep all of their calls.
+    /// Returns the judgement without changing the run. A long run has one only if `judge_along` was
+    /// called regularly, because clients do not keep all of their calls.
     #[must_use]
     pub fn verdict(&self) -> Judgement {
         if self.clients.values().all(Client::has_unjudged) {
@@ -54,8 +55,8 @@ impl Sim {
         }
     }
 
-    /// Judges for good all calls before the last quiet moment. Call this every few hundred events,
-    /// so that no calls are lost; it is cheap.
+    /// Finalises the judgement of all calls before the last quiet moment. Call this every few
+    /// hundred events, so that no calls are lost; it is cheap.
     pub fn judge_along(&mut self) {
         let counts = || self.clients.values().map(Client::count_unjudged);
         if counts().sum::<u64>() < self.judge_at {
@@ -81,8 +82,8 @@ impl Sim {
         self.judge_at = counts.sum::<u64>() + ENOUGH;
     }
 
-    /// The local reads since a moment that showed an old state, which ZooKeeper allows, and how old
-    /// that state was.
+    /// The local reads since a given time that returned stale state, which ZooKeeper allows, and
+    /// how stale each was.
     #[must_use]
     pub fn behind(&self, since: Time) -> BTreeMap<(ClientId, u64), Behind> {
         let calls = self
@@ -93,7 +94,7 @@ impl Sim {
     }
 }
 
-/// The calls that are not judged for good.
+/// The calls whose judgement is not final yet.
 fn unjudged(clients: &LiteMap<ClientId, Client>) -> Vec<Asked<'_>> {
     let calls = clients
         .iter()

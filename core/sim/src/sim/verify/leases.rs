@@ -194,7 +194,7 @@ impl Leases {
 }
 
 impl Sim {
-    /// A planted bug may break what leases rest on, and is meant to show by its own property.
+    /// A planted bug may break the assumptions of leases, and should be caught by its own property.
     pub(crate) const fn checks_leases(&self) -> bool {
         super::CHECKS_RULES && self.config.checks && self.flaw.is_none()
     }

@@ -3,9 +3,9 @@
 //! tree of registers with versions, transactions and sequential numbers. It knows nothing of
 //! servers, sessions, zxids or Raft.
 //!
-//! The search is Wing and Gong's with Lowe's memory: it places one operation after the other, and
-//! never tries a set of placed operations twice in the same state. It also turns back where a reply
-//! shows that the remaining operations cannot follow (`demands`).
+//! The search is Wing and Gong's with Lowe's memoisation: it places one operation after the other,
+//! and never tries a set of placed operations twice in the same state. It also backtracks where a
+//! reply shows that the remaining operations cannot follow (`demands`).
 //!
 //! Linearizability is local, so independent keys are searched apart. A key depends on its parent
 //! and its children while these change: a create needs its parent, and a delete needs that there
@@ -76,7 +76,7 @@ impl Cell {
         self.value == seen.value && self.version == seen.version
     }
 
-    /// The same value where it is not known whether it can vanish.
+    /// The same value, for when it is unknown whether it can vanish.
     const fn unsure(self) -> Self {
         let mortal = true;
         Self { mortal, ..self }
@@ -93,8 +93,8 @@ pub enum Step {
         /// The wanted version.
         version: Option<u64>,
     },
-    /// Fails if the key holds a value, or if its parent holds none. Numbers under the key begin
-    /// anew.
+    /// Fails if the key holds a value, or if its parent holds none. Resets the key's sequence
+    /// counter.
     Create {
         /// The key.
         key: usize,
@@ -111,7 +111,7 @@ pub enum Step {
         value: u64,
         /// The wanted version.
         version: Option<u64>,
-        /// The new version, if a reply tells it.
+        /// The new version, if a reply reports it.
         then: Option<u64>,
     },
     /// Fails as `Check` does, or if a key below this one holds a value.
@@ -121,12 +121,12 @@ pub enum Step {
         /// The wanted version.
         version: Option<u64>,
     },
-    /// Draws the number of a sequential create, above all numbers that the parent has given. Fails
-    /// if the parent holds no value.
+    /// Assigns the sequence number of a sequential create, above all that the parent has assigned.
+    /// Fails if the parent holds no value.
     Next {
         /// The parent.
         parent: usize,
-        /// The number, if a reply tells it.
+        /// The sequence number, if a reply reports it.
         number: Option<u64>,
     },
 }
@@ -142,7 +142,7 @@ impl Step {
         }
     }
 
-    /// The step without what its reply tells.
+    /// The step without the information from its reply.
     const fn without_reply(mut self) -> Self {
         if let Self::Set { then: shown, .. } | Self::Next { number: shown, .. } = &mut self {
             *shown = None;
@@ -197,7 +197,7 @@ pub enum Outcome {
     Refused {
         /// The steps of the request.
         steps: Vec<Step>,
-        /// The place of the step that failed.
+        /// The index of the step that failed.
         at: usize,
         /// Why that step failed.
         why: Reason,
@@ -215,7 +215,8 @@ impl Outcome {
     }
 }
 
-/// One operation. Its moments are any numbers that grow with time, and equal ones overlap.
+/// One operation. Its times are any numbers that increase with real time. Operations with equal
+/// times count as concurrent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
     /// The moment of the call.
@@ -240,7 +241,7 @@ pub struct History {
 /// The result of a check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// This order explains all replies. It holds the places of the operations that took effect.
+    /// This order explains all replies. It holds the indexes of the operations that took effect.
     Linearizable(Vec<usize>),
     /// No order explains all replies.
     Broken(Contradiction),
@@ -252,12 +253,12 @@ pub enum Verdict {
 /// not this one with them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Contradiction {
-    /// The place of the operation that fits nowhere.
+    /// The index of the operation that no order can explain.
     pub operation: usize,
     /// The values of the operation's keys, in each possible order of those before it. At most 8.
     pub found: Vec<Vec<(usize, Option<Cell>)>>,
-    /// The parents of the operation's sequential creates, with the highest number that each had
-    /// given.
+    /// The parents of the operation's sequential creates, with the highest sequence number that
+    /// each had assigned.
     pub highest: Vec<(usize, Option<u64>)>,
 }
 
@@ -266,7 +267,7 @@ pub struct Contradiction {
 pub(crate) struct Start {
     /// The values, by key.
     pub(crate) cells: Vec<Option<Cell>>,
-    /// The highest numbers that were given, by parent.
+    /// The highest sequence number that each parent has assigned.
     pub(crate) counters: Vec<Option<u64>>,
     /// Keys whose values are not known.
     pub(crate) vague: BTreeSet<usize>,
@@ -364,8 +365,8 @@ impl History {
             }
             all = next;
         }
-        // Each operation is dated by the latest call up to it, which lies before its own return. So
-        // the orders of all groups can be merged by date.
+        // Each operation is timestamped with the latest call time up to it in its group's order,
+        // which precedes its own return. Sorting by that merges the orders of all groups.
         order.sort_by_key(|(moment, _)| *moment);
         Ok(Outcomes {
             all,
@@ -384,7 +385,7 @@ impl History {
         let demands = Demands::new(self, start, group);
         let found = Search::new((self, kin), start, group, Some(demands)).run(budget, most);
         match found {
-            // The search without demands comes further, and so finds the better contradiction.
+            // A search without pruning gets further, and so finds a more informative contradiction.
             Err(Verdict::Broken(early)) => {
                 match Search::new((self, kin), start, group, None).run(budget, 1) {
                     Err(Verdict::Broken(late)) => Err(Verdict::Broken(late)),

@@ -72,7 +72,7 @@ impl LogShare {
             self.full_steps = 0;
             return Ok(());
         }
-        // A cut can make room that the same step fills again.
+        // Compaction can free room that the same step fills again.
         if self.memory(view.first_index().prev(), last_before) <= self.limit(share, view) {
             self.full_steps = 0;
         }

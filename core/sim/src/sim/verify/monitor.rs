@@ -38,7 +38,7 @@ pub(crate) struct Monitor {
     pub(crate) calm_since: Time,
     /// The commit index, and when it last grew or a leader had nothing left to commit.
     progress: (Index, Time),
-    /// When no member with a wrong clock was last seen leading.
+    /// The last time at which no member with a wrong clock was leading.
     well_led_at: Time,
 }
 
@@ -128,7 +128,7 @@ impl Sim {
             return;
         };
         let mut outages = observed.outages.check_step(view, out);
-        // A planted bug that turns off leases is meant to show by its own property.
+        // A planted bug that turns off leases should be caught by its own property.
         if self.flaw.is_some() {
             outages = Ok(());
         }

@@ -4,8 +4,8 @@
 //!
 //! Each module keeps the facts of one subject: `authors` the writes of each client, `znodes` the
 //! changes of each znode, `queue` sequential znodes, `sessions` their ephemeral znodes, `permits`
-//! access control lists, and `expirables` container and TTL znodes. Each client keeps the book of
-//! its own watches.
+//! access control lists, and `expirables` container and TTL znodes. Each client checks its own
+//! watches.
 
 mod authors;
 mod expirables;
@@ -163,7 +163,8 @@ impl Oracle {
         (self.repeats, self.first_answers)
     }
 
-    /// A client of an intervention writes. The znodes that it touches are not checked from here on.
+    /// A scripted or interactive client writes. The znodes that it touches are not checked from
+    /// here on.
     pub(crate) fn intervened(&mut self, request: &Request) {
         for op in request.ops().unwrap_or_default() {
             let path = op.path();
@@ -377,7 +378,7 @@ impl Oracle {
         self.read(read, result, zxid)
     }
 
-    /// Checks a read that rests on the state at `zxid`.
+    /// Checks a read that reflects the state at `zxid`.
     fn read(&mut self, read: &Read, result: &Result<Response, Error>, zxid: Index) -> Verdict {
         if read.kind == ReadKind::Children {
             return match result {

@@ -135,7 +135,8 @@ impl Outages {
             Outage::Unconfirmed => {
                 let limit = config.leaderless_limit + config.election_max();
                 let sent_at = self.report.and_then(|(_, sent_at)| sent_at);
-                // While the member was ready, its open report was younger than the limit.
+                // If the send time is unknown, use a lower bound: while the member was ready, its
+                // unconfirmed report was younger than the limit.
                 (sent_at.unwrap_or(self.ready_at - limit), limit)
             }
             Outage::DiskStalled => {

@@ -20,7 +20,7 @@ pub enum Property {
     DurableBeforeSent,
     /// A leader whose disk has stopped answering steps down in time.
     StalledLeaderStepsDown,
-    /// Each member acts by the latest configuration in its log, committed or not.
+    /// Each member uses the latest configuration in its log, committed or not.
     LatestConfiguration,
     /// The configuration changes one step at a time, and only members that have caught up get a
     /// vote.
@@ -67,7 +67,7 @@ pub enum Property {
     /// A running client is disconnected before its session expires, so no two clients believe that
     /// they hold one lock.
     OneHolder,
-    /// A member that stops applying entries sends its clients away, and reports that it is not
+    /// A member that stops applying entries disconnects its clients, and reports that it is not
     /// ready.
     StalledMemberLetsGo,
     /// A silent session ends within its timeout and a fixed bound.
@@ -92,8 +92,8 @@ pub enum Property {
     LoadHarmsNoOne,
     /// A follower whose link is fast enough catches up, even under load.
     FollowerCatchesUp,
-    /// Empty servers join by themselves, but never in place of a live member, under a removed
-    /// number or without a quorum.
+    /// Empty servers join by themselves, but never in place of a live member, under a removed ID or
+    /// without a quorum.
     AutoJoinIsSafe,
     /// At most one cluster among the same servers, ZooKeeper included, accepts writes.
     OneHistory,
@@ -108,7 +108,7 @@ pub enum Property {
     ShortOutageKeepsClients,
 }
 
-/// Names that scripts of earlier versions use, beside the present ones.
+/// Property names that scripts of earlier versions use, in addition to the current ones.
 const EARLIER: [(&str, Property); 10] = [
     ("one-change", Property::OneChange),
     ("answers", Property::Answers),

@@ -29,8 +29,8 @@ pub(crate) struct Reasons {
     /// Whether the last report left the disk with little more than its reserve.
     is_disk_tight: bool,
     peers: Vec<PeerReport>,
-    /// For each identity, when its last request would have come at the permitted rate. Refused
-    /// requests count too, so this is an upper bound.
+    /// For each identity, when its last request would have arrived if all were paced at the rate
+    /// limit. Refused requests count too, so this is an upper bound.
     paced_until: BTreeMap<Identity, Time>,
     /// The same for identities that are not known yet.
     all_paced_until: Time,
@@ -99,7 +99,7 @@ impl Reasons {
         for conn in self.gone.drain(..) {
             self.conns.remove(&conn);
         }
-        // Its peers refuse writes on the strength of this claim.
+        // Its peers refuse writes based on this report, so it must be true.
         if view.verdicts().is_disk_nearly_full && !self.is_disk_tight {
             return Err("claims that its disk is nearly full, although it is not".into());
         }

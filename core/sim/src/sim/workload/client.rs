@@ -39,7 +39,7 @@ use crate::sim::{ClientId, ClientView, PacketBody, Store};
 
 /// Calls that are kept of one client.
 pub(crate) const HISTORY: u64 = 1_024;
-/// Calls that are kept of one client once they are judged for good, so that the page can still show
+/// Calls that are kept of one client once their judgement is final, so that the page can still show
 /// them.
 const SHOWN: u64 = 160;
 /// How long a client waits for its session to be attached.
@@ -53,10 +53,10 @@ pub(crate) struct ClientContext<'a> {
     pub(crate) net: &'a mut Net,
     pub(crate) oracle: &'a mut Oracle,
     pub(crate) clocks: Clocks,
-    /// Number of the last client connection.
+    /// The ID of the last client connection.
     pub(crate) conns: &'a mut u64,
     pub(crate) events: &'a mut Vec<ClientEvent>,
-    /// What locks protect outside of the cluster, by the paths of the locks.
+    /// The external stores that locks protect, by lock path.
     pub(crate) stores: &'a mut BTreeMap<String, Store>,
 }
 
@@ -117,9 +117,9 @@ pub(crate) struct Client {
     /// The session's persistent watch.
     persistent: PersistentWatches,
     calls: CowVec<Call, 16>,
-    /// The first call that is not judged for good.
+    /// The first call whose judgement is not final yet.
     judged: u64,
-    /// The last call's number in the core's client, and the places in `calls` of those without an
+    /// The last call's number in the core's client, and the indexes in `calls` of those without an
     /// outcome.
     last_call: u64,
     places: LiteMap<u64, u64>,
@@ -199,7 +199,7 @@ impl Client {
         }
     }
 
-    /// A new client with the number of one that is gone. The calls of the old client stay in the
+    /// A new client with the ID of one that is gone. The calls of the old client stay in the
     /// history, because replies to others may depend on them.
     pub(crate) fn after(gone: Self, start: Start) -> Self {
         Self {
@@ -269,7 +269,7 @@ impl Client {
         self.core.is_gone()
     }
 
-    /// The calls that are not judged for good.
+    /// The calls whose judgement is not final yet.
     pub(crate) fn unjudged(&self) -> impl Iterator<Item = &Call> {
         (self.judged..self.calls.next()).filter_map(|place| self.calls.get(place))
     }
@@ -283,7 +283,7 @@ impl Client {
         self.calls.first() <= self.judged
     }
 
-    /// All calls before a moment are judged for good.
+    /// Records that the judgement of all calls before `cut` is final.
     pub(crate) fn judged_before(&mut self, cut: Time) {
         let before = self.unjudged().take_while(|call| call.invoked < cut);
         self.judged += before.count() as u64;
@@ -381,7 +381,7 @@ impl Client {
                 self.input(context, Input::Reply { link, tag, reply })
             }
             PacketBody::Watch { event, .. } => {
-                // The watches of recipes are not in the client's books.
+                // The client's watch checks do not track the watches of recipes.
                 let is_recipes = self.worker.is_none() && self.core.hears(&event);
                 let stays = self.persistent.notified(&event)? || is_recipes;
                 self.watches.fired(&event, stays)?;
@@ -518,7 +518,7 @@ impl Client {
         }
     }
 
-    /// The member behind the number of a server.
+    /// The member that a server index of the core's client refers to.
     fn node(&self, server: u32) -> NodeId {
         let known = self.servers.get(server as usize);
         known.copied().unwrap_or(NodeId(1))

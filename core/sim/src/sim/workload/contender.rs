@@ -16,7 +16,7 @@ use crate::request::{
 use crate::sim::world::net::Net;
 use crate::sim::{ClientId, PacketBody, Property, Sim};
 
-/// Contenders have the numbers from this one on.
+/// The ID of the first contender.
 const FIRST: u32 = 900;
 /// The lock: an ephemeral znode whose `czxid` is the fencing token.
 const LOCK: &str = "/contended";
@@ -397,7 +397,7 @@ impl Sim {
         }
     }
 
-    /// The position of the contender with this number, if there is one.
+    /// The index of the contender with this ID, if there is one.
     pub(crate) fn contender(&self, id: ClientId) -> Option<usize> {
         self.contenders
             .iter()

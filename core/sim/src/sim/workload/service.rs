@@ -61,7 +61,7 @@ impl Service {
         self.proved.then_some(self.user)
     }
 
-    /// The worker goes on with another session and has to authenticate again.
+    /// Resets the worker for a new session, in which it must authenticate again.
     pub(super) const fn begin_anew(&mut self) {
         self.proved = false;
     }
@@ -196,8 +196,8 @@ fn proof(user: u64) -> String {
     format!("{}:raft", user_name(user))
 }
 
-/// An access control list with its mark. One user may do everything, and chance says what the
-/// others may do.
+/// An access control list with its mark. One user may do everything, and the others get random
+/// permissions.
 pub(super) fn guard(rng: &mut Rng, mark: &str) -> Vec<Acl> {
     let owner = rng.below(USERS);
     let entry = |perms, scheme: &str, id| Acl {

@@ -1,5 +1,5 @@
-//! A store outside of the cluster that a lock protects. It knows nothing of sessions. Without a
-//! look at the fencing token, it accepts the write of a client that has lost the lock and does not
+//! A store outside of the cluster that a lock protects. It knows nothing of sessions. Unless it
+//! checks the fencing token, it accepts the write of a client that has lost the lock and does not
 //! know it yet.
 
 use alloc::string::String;

@@ -155,7 +155,7 @@ impl WorkerPool {
         holders.try_for_each(|place| self.contend(place, Lock::release))
     }
 
-    /// Sends a contender to the end of the line, even if it is only waiting.
+    /// Sends a contender to the end of the lock's queue, even if it is only waiting.
     pub(crate) fn requeue(&mut self, draw: u64) -> Verdict {
         let place = (draw % CONTENDERS as u64) as usize;
         self.holders.remove(&place);
@@ -188,7 +188,7 @@ impl WorkerPool {
             && self.contenders.iter().all(Lock::is_idle)
     }
 
-    /// Has every producer put so many values, which rise.
+    /// Has every producer put `count` increasing values.
     pub(crate) fn put(&mut self, count: u64) -> Verdict {
         for place in 0..self.suppliers.len() {
             let numbers = self.last_value..self.last_value + count;
@@ -337,8 +337,8 @@ impl WorkerPool {
     }
 }
 
-/// A client holds its worker pool through this trait, so that the page, which makes none, links
-/// none.
+/// A client holds its worker pool through this trait, so that the page, which creates no pool, does
+/// not link its code.
 pub(crate) trait HostedPool: Send + Sync + UnwindSafe + RefUnwindSafe {
     fn get(&self) -> &WorkerPool;
     fn get_mut(&mut self) -> &mut WorkerPool;

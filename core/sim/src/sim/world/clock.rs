@@ -5,8 +5,8 @@ use crate::base::time::{Span, Time};
 
 /// The most by which a clock runs faster or slower than true time, per mille.
 pub const DRIFT_PER_MILLE: u32 = 40;
-/// The most that one jump can take from a session's timeout. A node forgives a step that comes
-/// late, but it cannot tell a small jump from a short wait.
+/// The most that one clock jump can shorten a session's timeout. A node compensates for a late
+/// step, but cannot distinguish a small jump from a short wait.
 const JUMP_COSTS: Span = Span::from_ms(150);
 /// The rate of a true clock, per mille.
 const TRUE: u32 = 1_000;
@@ -62,14 +62,14 @@ impl Clock {
     }
 }
 
-/// How wrong the clocks have been, all in all. Checks of timeouts allow for that.
+/// The accumulated error of all clocks, which checks of timeouts must allow for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clocks {
     /// The fastest rate of any clock so far.
     fastest: u32,
     /// The slowest rate of any clock so far.
     slowest: u32,
-    /// What all jumps so far can have taken from a session's timeout.
+    /// The most by which all jumps so far can have shortened a session's timeout.
     jumps: Span,
     /// The sum of all jumps. With the rates since `began` it limits how far apart two clocks are.
     leapt: Span,
@@ -112,8 +112,8 @@ impl Clocks {
         }
     }
 
-    /// Whether less than `span` has passed since then on every clock, without the jumps that a node
-    /// forgives.
+    /// Whether less than `span` has passed since `since` on every clock, excluding the jumps that a
+    /// node compensates for.
     pub(crate) fn is_sooner(&self, since: Since, now: Time, span: Span) -> bool {
         let passed = now.since(since.time).0.saturating_mul(self.fastest.into()) / u64::from(TRUE);
         let jumps = self.jumps.0 - since.jumps.0;

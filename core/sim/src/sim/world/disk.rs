@@ -1,6 +1,6 @@
 //! A disk that loses records in a crash: all synced ones survive, and any prefix of the rest. It
-//! has two lanes, the log with group commit and the snapshot files. The disk knows records, not
-//! Raft.
+//! has two independent queues, the log with group commit and the snapshot files. The disk knows
+//! records, not Raft.
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -48,11 +48,11 @@ pub(crate) struct Disk {
     pub(crate) profile: DiskProfile,
     frozen: bool,
     synced: Image,
-    /// The end of the log at the last sync, kept apart from it.
+    /// The end of the log at the last sync, which is stored separately from the log.
     mark: u64,
-    /// Writes that a crash may take, in the order of their numbers.
+    /// Writes that a crash may lose, in the order of their IDs.
     queue: VecDeque<Queued>,
-    /// The last write of the group under way, and when the group is done.
+    /// The last write of the group in progress, and when the group is done.
     syncing: Option<(WriteId, Time)>,
     saves: VecDeque<(SaveId, SavePart)>,
     saving: Option<(SaveId, Time)>,
@@ -136,8 +136,8 @@ impl Disk {
         self.begin_save(now, rng);
     }
 
-    /// Completes what is done by `now`, and returns the numbers to report. Fails if the records
-    /// that were written make no log.
+    /// Completes what is due by `now`, and returns the IDs to report. Fails if the written records
+    /// do not form a valid log.
     pub(crate) fn complete(
         &mut self,
         now: Time,
@@ -233,8 +233,8 @@ impl Disk {
         has_copy
     }
 
-    /// Takes the log back to its copy after a crash, and keeps the mark. Returns false if there is
-    /// no copy.
+    /// Rolls the log back to its copy after a crash, but keeps `mark`, as if the log's end were
+    /// lost. Returns false if there is no copy.
     pub(crate) fn lose_end(&mut self) -> bool {
         let Some(copy) = &self.copy else {
             return false;
@@ -253,7 +253,7 @@ impl Disk {
         self.copy.is_some()
     }
 
-    /// The number of records that a crash at this moment may take.
+    /// The number of records that a crash at this moment may lose.
     pub(crate) fn unsynced(&self) -> u32 {
         self.queue
             .iter()
@@ -386,7 +386,7 @@ impl Disk {
         mix(hash, self.deadline().0)
     }
 
-    /// Removes the files before a snapshot that came into force.
+    /// Deletes the older snapshot files once a write puts a new snapshot in force.
     fn sweep(&mut self, records: &Records) {
         if let Some(meta) = &records.snapshot {
             self.files.remove_before(meta.last.index);

@@ -1,5 +1,5 @@
-//! The faults that come by themselves: kind, moment and duration of each. They have a random stream
-//! of their own, so that a change of the workload leaves them as they are.
+//! Draws the kind, time and duration of random faults. They have their own random stream, so that a
+//! change to the workload does not affect them.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -11,7 +11,7 @@ use crate::base::time::{Span, Time};
 use crate::sim::profile::{DiskProfile, Faults, LinkProfile};
 use crate::sim::{ClientId, SimAction};
 
-/// A kind of fault that comes by itself.
+/// A kind of random fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Fault {
     /// A member's process ends.
@@ -56,7 +56,7 @@ pub enum Fault {
     Members,
     /// A member loses its disk, and is added again later.
     Wipe,
-    /// Members end and restart within moments, one after the other.
+    /// Members crash and restart in quick succession.
     Bounce,
 }
 
@@ -132,7 +132,7 @@ pub(crate) struct Nemesis {
     rng: Rng,
 }
 
-/// The state of the cluster that faults are aimed by.
+/// The cluster state from which faults choose their targets.
 pub(crate) struct Aim<'a> {
     pub(crate) members: u64,
     pub(crate) leader: Option<NodeId>,
@@ -176,7 +176,7 @@ impl Nemesis {
         }
     }
 
-    /// Stops new faults and repairs those in force, or lets faults go on.
+    /// Disables new faults and repairs the active ones, or enables faults again.
     pub(crate) fn switch(&mut self, on: bool, now: Time) {
         self.on = on;
         if on {
@@ -298,7 +298,7 @@ impl Nemesis {
         }
     }
 
-    /// Members end and restart within moments, one after the other.
+    /// Members crash and restart in quick succession.
     fn bounce(&mut self, aim: &Aim<'_>, target: &Target) -> Course {
         let (mut at, mut node) = (target.now, target.node);
         let mut bounces = Vec::new();
@@ -313,8 +313,8 @@ impl Nemesis {
         (vec![first], bounces)
     }
 
-    /// A configuration of members that chance picks. It has the fewest voters or more, and some of
-    /// the others as learners.
+    /// A random configuration, with at least the minimum number of voters. Some of the other
+    /// members are learners.
     fn other_members(&mut self, aim: &Aim<'_>, node: NodeId, draw: u64) -> SimAction {
         let mut ids: Vec<NodeId> = (1..=aim.members).map(NodeId).collect();
         for place in (1..ids.len()).rev() {
@@ -351,7 +351,7 @@ fn links(aim: &Aim<'_>) -> impl Iterator<Item = (NodeId, NodeId)> + use<> {
 /// The interventions that begin a fault, and those that repair it with their moments.
 type Course = (Vec<SimAction>, Vec<(Time, SimAction)>);
 
-/// What is drawn of a fault before its kind.
+/// The parameters of a fault that are drawn before its kind.
 struct Target {
     node: NodeId,
     other: NodeId,

@@ -46,7 +46,7 @@ pub(crate) struct Host {
 pub(crate) struct Reports {
     pub(crate) due: Time,
     turn: u64,
-    /// Whether disks fill up, and files and snapshots get damaged, by chance.
+    /// Whether disks randomly fill up, and files and snapshots get damaged.
     pub(crate) has_mishaps: bool,
     rng: Rng,
 }
@@ -127,7 +127,7 @@ impl Sim {
         }
     }
 
-    /// Now and then, makes a snapshot's part unreadable on its way.
+    /// Occasionally corrupts a snapshot part in transit.
     pub(crate) fn damage_in_transit(&mut self, message: &mut PeerMessage) {
         if self.reports.has_mishaps
             && let PeerMessage::Raft(RaftMessage::SnapshotPart { bytes, .. }) = message

@@ -43,7 +43,7 @@ pub(crate) struct Member {
     /// Inputs for the next call: what arrives while the member is paused, and answers to its own
     /// outputs.
     waiting: Vec<NodeInput>,
-    /// Connections whose reads were answered beside a step since the last step.
+    /// Connections whose reads were answered outside a step since the last step.
     touched: Vec<ConnId>,
     /// Notices that go first into the next step.
     notices: Vec<NodeInput>,
@@ -384,7 +384,7 @@ impl Sim {
         }
     }
 
-    /// Like `kill`, without telling the peers. Returns `None` if the member is down already.
+    /// Like `kill`, without notifying the peers. Returns `None` if the member is down already.
     pub(crate) fn end_process(&mut self, id: NodeId, keep: u32) -> Option<()> {
         let now = self.now;
         let member = self.member_mut(id)?;
@@ -431,8 +431,8 @@ impl Sim {
         }
     }
 
-    /// Lets a paused process go on. All inputs that waited go into one step, so that the node hears
-    /// of its successor before its timers fire.
+    /// Resumes a paused process. All inputs that waited go into one step, so that the node hears of
+    /// its successor before its timers fire.
     pub(crate) fn resume(&mut self, id: NodeId) {
         let now = self.now;
         let Some(member) = self.member_mut(id) else {
@@ -702,7 +702,7 @@ impl Sim {
                     .save(now, save, part, &mut self.disk_rng);
             }
             NodeOutput::Send { to, mut message } => {
-                // An earlier version is played by this one, which would claim too much.
+                // This build emulates an earlier version, so cap the feature level that it reports.
                 if let PeerMessage::Level { level, .. } = &mut message {
                     *level = self.members[place].level.min(*level);
                 }
@@ -747,7 +747,8 @@ impl Sim {
                 let keep = self.members[place].disk.unsynced();
                 self.kill(id, keep);
             }
-            // Writes are with the disk already, and nothing here waits for the others.
+            // Writes have already been passed to the disk, and nothing here waits for the other
+            // outputs.
             NodeOutput::Write { .. }
             | NodeOutput::Done { .. }
             | NodeOutput::ReadyReply { .. }

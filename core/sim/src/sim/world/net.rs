@@ -1,4 +1,4 @@
-//! The links between members, and the messages under way. Messages between members can be lost,
+//! The links between members, and the messages in flight. Messages between members can be lost,
 //! repeated, delayed and reordered; on a client connection they keep their order.
 
 use alloc::collections::BTreeSet;
@@ -24,7 +24,7 @@ struct Link {
     /// Whether the link holds back all messages.
     clogged: bool,
     profile: LinkProfile,
-    /// When the last message arrives of those that keep their order.
+    /// The arrival time of the last in-order message.
     latest: Time,
 }
 
@@ -43,9 +43,9 @@ pub(crate) struct Net {
     arrivals: BTreeSet<(Time, FlightId)>,
     last_id: u64,
     rng: Rng,
-    /// Messages that chance repeated.
+    /// The number of randomly duplicated messages.
     pub(crate) repeated: u64,
-    /// Messages that chance let overtake others.
+    /// The number of randomly reordered messages.
     pub(crate) overtook: u64,
 }
 
@@ -108,7 +108,7 @@ impl Net {
         }
     }
 
-    /// Makes a direction hold back all messages, also those under way, or lets them go in the order
+    /// Makes a direction hold back all messages, also those in flight, or lets them go in the order
     /// in which they were sent.
     pub(crate) fn clog(&mut self, now: Time, from: NodeId, to: NodeId, clogged: bool) {
         let Some(place) = self.place(from, to) else {
@@ -206,8 +206,8 @@ impl Net {
         let place = self.place(from, to)?;
         let profile = self.links[place].profile;
         let up = self.link(from, to).up;
-        // Every message draws the same numbers, whatever becomes of it, so that one fault more or
-        // less leaves the chances of the others as they are.
+        // Every message makes the same random draws, whatever happens to it, so that adding or
+        // removing a fault does not affect other messages.
         let delay = Span(self.rng.between(profile.delay_min.0, profile.delay_max.0));
         let lost = self.rng.chance(profile.loss_per_mille);
         let twice = self.rng.chance(profile.duplicate_per_mille);
@@ -316,7 +316,7 @@ impl Net {
         Some(flight)
     }
 
-    /// Takes all messages under way on one direction.
+    /// Takes all messages in flight on one direction.
     pub(crate) fn take_between(&mut self, from: NodeId, to: NodeId) -> Vec<Packet> {
         let between =
             |flight: &&Packet| flight.from == End::Node(from) && flight.to == End::Node(to);

@@ -332,7 +332,7 @@ impl Check {
         broken(Property::OneChange, text)
     }
 
-    /// How far back a server remembers is its own affair, but what it reports must be true.
+    /// The server decides how much history it keeps, but what it reports must be true.
     fn expect_explanation(
         &self,
         model: &Model,

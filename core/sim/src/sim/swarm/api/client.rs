@@ -84,7 +84,7 @@ impl Connection {
     }
 }
 
-/// What an application loses with its session.
+/// The client state that is lost when the session ends.
 #[derive(Default)]
 struct Handle {
     /// A read-only session cannot be resumed, so it is not kept here.
@@ -265,7 +265,8 @@ impl Client {
         }
     }
 
-    /// How long the leader still waits for this client, if it is the client's habit to wait too.
+    /// The time until the leader expires this client's session, if the client's habit is to
+    /// reconnect just then.
     fn time_to_expiry(&self, sim: &Sim) -> Option<Span> {
         let (session, _) = self.handle.session?;
         let waits = self.habit == Habit::ReturnsAtExpiry;
@@ -342,7 +343,7 @@ impl Client {
         Ok(())
     }
 
-    /// Logs in and restores the watches, before any other request.
+    /// Logs in and restores the watches, before sending any other request.
     fn connected(&mut self, world: &mut World<'_>, reply: &Reply) {
         let (
             Some(connection),

@@ -1,5 +1,5 @@
-//! Creates that leave their ACL to the member. The member reads the parent's before it proposes,
-//! so the log must hold an ACL that fits some state of the parent while the request was under way.
+//! Creates that leave their ACL to the member. The member reads the parent's before it proposes, so
+//! the log must hold an ACL that fits some state of the parent while the request was in progress.
 
 use alloc::format;
 
@@ -85,7 +85,8 @@ fn acl_set_by<'a>(earlier: &'a [Op], znode: &str) -> Option<&'a [Acl]> {
     })
 }
 
-/// Whether the creator can use its znode, and all others may do just what they may with the parent.
+/// Whether the creator can use its znode, and everyone else has the same permissions as on the
+/// parent.
 fn fits(acl: &[Acl], of_parent: &[Acl], creator: User) -> bool {
     let users = [User::ANONYMOUS, User::ALICE, User::BOB];
     let mut others = users.into_iter().filter(|user| *user != creator);

@@ -242,7 +242,7 @@ impl Execution<'_> {
                     self.end_reconfig(Answer::Outcome(Err(Error::NewConfigNoQuorum)));
                 }
             }
-            // The checks of leases judge these.
+            // The lease checks cover these commands.
             LogCommand::MarkSilent { .. } | LogCommand::MarkHeard { .. } => {}
             other => {
                 let text = format!("entry {index} is {other:?}, which nobody asked for");

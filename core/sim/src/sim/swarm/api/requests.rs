@@ -1,5 +1,5 @@
 //! Draws requests. All clients share a few paths, so that they keep running into each other's
-//! changes. Requests are aimed with the model's latest state, or most of them would just fail.
+//! changes. Requests are based on the model's latest state, or most of them would just fail.
 
 use alloc::format;
 use alloc::string::String;

@@ -1,4 +1,4 @@
-//! The watches that a server must hold for one connection, and the events that it owes.
+//! The watches that a server must hold for one connection, and the events that it must send.
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;

@@ -13,7 +13,7 @@ use crate::sim::Property;
 
 const TICK: Span = Span::from_ms(200);
 const READER: AccountId = AccountId(0);
-/// A download may pause for the first time, and must be closed within the second.
+/// A download may pause for the first duration, and must be closed within the second.
 const PAUSES: (Span, Span) = (Span::from_ms(60_000), Span::from_ms(65_000));
 
 pub(super) fn run(share: u64, rng: &mut Rng) -> Result<(), Violation> {

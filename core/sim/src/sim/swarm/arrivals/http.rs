@@ -21,7 +21,7 @@ struct Request {
     subject: Option<Arc<str>>,
     start: Time,
     end: Time,
-    /// The buffers with which it waits, if it may.
+    /// The buffer bytes that it holds while it waits, if it is allowed to wait.
     waiting_bytes: usize,
 }
 
@@ -92,7 +92,7 @@ fn exceeded(
     let neighbours = in_progress
         .iter()
         .filter(|other| other.address == request.address);
-    // In any period, a sender may have its rate for that time and for one second more.
+    // In any period, a sender may use its rate for that period plus a burst of one second.
     let earlier = admitted
         .iter()
         .rev()

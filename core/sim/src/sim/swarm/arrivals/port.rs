@@ -40,7 +40,7 @@ impl Flood {
     pub(super) fn draw(rng: &mut Rng) -> Self {
         let stages = [HTTP, ZOOKEEPER, TLS, TLS][rng.below(4) as usize];
         let stalls_in = stages.get(rng.below(stages.len() as u64 + 1) as usize);
-        // Healthy clients are promised a place only while the port has one for each.
+        // Healthy clients are guaranteed a slot only while the port has enough for all of them.
         let most = if stalls_in.is_some() { 4_000 } else { 2_000 };
         Self {
             connections: rng.between(100, most),
@@ -144,7 +144,8 @@ impl Port {
         let client = match rng.below(4) {
             0 => Client::new(OTHER, TLS, promptly, self.now),
             1 => Client::new(OTHER, ZOOKEEPER, promptly, self.now),
-            // Nothing tells this one from the flood, so it waits for a stalled one to be closed.
+            // This client is indistinguishable from the flood, so it must wait until a stalled
+            // connection is closed.
             2 if !self.flood.retries => Client::new(FLOODING, TLS, Span::from_ms(5_000), self.now),
             _ => Client {
                 is_probe: true,
@@ -178,11 +179,11 @@ impl Port {
         Ok(())
     }
 
-    /// Moves the clients on that have sent what their stage needs.
+    /// Advances each client that has sent what its current stage needs.
     fn serve(&mut self) -> Result<(), Violation> {
         let now = self.now;
         let is_ready = |client: &Client| client.has_sent(now) && !client.waits_for_place;
-        // Without a round trip, a place is free again within the tick.
+        // Without a round trip, a slot is free again within the tick.
         loop {
             let ready = self.clients.iter().filter(|(_, client)| is_ready(client));
             let ready: Vec<_> = ready.map(|(id, client)| (*id, client.stages)).collect();

@@ -1,4 +1,4 @@
-//! Servers with empty disks that a leader takes in by itself, as with the setting `auto-join`.
+//! Servers with empty disks that the leader adds automatically, as with the setting `auto-join`.
 
 use alloc::format;
 
@@ -115,7 +115,7 @@ impl FaultPhase<'_> {
         Ok(true)
     }
 
-    /// Offers the leader an empty server with this number. If the member is well, that server is an
+    /// Offers the leader an empty server with this ID. If that member is healthy, the server is an
     /// impostor.
     fn apply_as(&mut self, id: NodeId, past: &Past) -> Flow {
         let Some(leader) = self.sim.leader_view() else {
@@ -130,8 +130,8 @@ impl FaultPhase<'_> {
             return Ok(());
         };
         let is_replacement = leader.machine().members().settled().member(id).is_some();
-        // The old replica's last answer can be older than the loss of its disk, by far less than
-        // this.
+        // Silence counts from the old replica's last reply, which can slightly precede the disk
+        // loss. Half the limit is an ample margin.
         let is_early = self.sim.now() < past.wiped_at + Span(SILENCE.0 / 2);
         if is_well || is_replacement && is_early {
             return self.fail(

@@ -75,7 +75,7 @@ impl Lasting {
     }
 }
 
-/// The present leader's time in office.
+/// The current leader's term of office.
 struct Reign {
     term: Term,
     since: Time,
@@ -270,7 +270,7 @@ impl FaultPhase<'_> {
         Ok(())
     }
 
-    /// Takes synced entries off the end of a member's log, and tries to start it again.
+    /// Removes synced entries from the end of a member's log, and tries to restart it.
     fn shorten_log(&mut self, node: NodeId) -> Flow {
         let last = |sim: &Sim| sim.disk(node).map(|disk| disk.last);
         let before = last(self.sim);

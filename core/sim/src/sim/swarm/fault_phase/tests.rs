@@ -1,4 +1,4 @@
-//! A fault phase must blame a cluster exactly for what it does wrong.
+//! A fault phase must fail an incorrect cluster, and never a correct one.
 
 use super::*;
 use crate::config::Flaw;

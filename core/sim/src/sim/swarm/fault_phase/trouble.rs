@@ -27,7 +27,7 @@ pub enum Trouble {
     FollowerLinksStall,
     LeaderLinksStall,
     AllLinksStall,
-    /// The process stands still for up to 3 s.
+    /// The process is paused for up to 3 s.
     FollowerPaused,
     LeaderPaused,
     /// Two followers cannot reach each other.
@@ -143,7 +143,8 @@ impl FaultPhase<'_> {
             let what = "a client connects, and the lock is taken";
             self.demand(Property::MajorityCommits, SET_UP, what, is_open)?;
         }
-        // A client whose member refused it is at another one, which the fault may not expect.
+        // A client that its member refused has moved to another one, which invalidates the
+        // scenario.
         let mut placed = self.sim.contenders.iter().zip(members);
         if !placed.all(|(client, member)| client.member() == Some(member)) {
             return Err(Over);

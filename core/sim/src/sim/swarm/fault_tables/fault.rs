@@ -135,7 +135,7 @@ impl Fault {
         }
     }
 
-    /// Repairs what healing a cluster leaves out.
+    /// Repairs the storage faults, which healing a cluster does not cover.
     pub(super) fn repair_storage(self, sim: &mut Sim) {
         for member in &mut sim.members {
             member.disk.sound_parts = None;

@@ -17,7 +17,7 @@ use crate::sim::{ClientId, Sim, SimAction, SimSettings};
 
 /// The time for the leader's stall limit, and for a successor on the slowest disk.
 const HANDOVER_LIMIT: Span = Span::from_ms(8_000);
-/// The time until a leader has its peers' reports, which follow their own.
+/// The time until a leader has received its peers' reports.
 const REPORTED: Span = Span::from_ms(2_100);
 /// Four heartbeats, which is less than an election timeout.
 const BRIEFLY: Span = Span::from_ms(200);
@@ -31,7 +31,7 @@ enum Cause {
 }
 
 impl Cluster {
-    /// Moves all followers away from the leader, except these.
+    /// Adds latency between the leader and all followers except these.
     fn bring_near(&mut self, near: &[NodeId]) {
         let (leader, others) = self.roles();
         let (min, max) = (Span::from_ms(8), Span::from_ms(8));

@@ -1,5 +1,5 @@
-//! Each cluster of a life is a [`Sim`], which has its nodes, links, clients and checks. The
-//! servers' lifecycles decide which of its members run, and which are connected.
+//! Each cluster of a lifecycle run is a [`Sim`], which has its nodes, links, clients and checks.
+//! The servers' lifecycles decide which of its members run, and which are connected.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -148,14 +148,15 @@ impl World {
             .retain(|id, _| servers.iter().any(|server| server.cluster() == Some(*id)));
     }
 
-    /// Ends the life as every random run ends: the members must agree, and have lost nothing.
+    /// Runs the final checks of every random run: the members must agree, and have lost nothing.
     pub(super) fn audit(&mut self) -> Flow {
         self.work_until(|world| {
             let main = world.main.and_then(|main| world.clusters.get(&main));
             main.is_some_and(has_workload)
         })?;
         self.pass(Span::from_ms(1_000))?;
-        // From here on the cluster runs without its servers, so nothing dials any more.
+        // Wait for all links first: the audit runs without the servers' lifecycles, so nothing
+        // reconnects.
         self.work_until(|world| {
             let wanted = || world.wanted.keys();
             let is_linked = |one, other| one == other || world.network.is_linked(one, other);
@@ -163,7 +164,7 @@ impl World {
         })?;
         self.ping_probes();
         let sim = self.main_sim()?;
-        // Their writes would keep the members from ever being level.
+        // Their writes would keep the members from ever reaching the same index.
         sim.contenders.clear();
         // The deadline assumes fast links, and a distant learner may still need a whole snapshot.
         sim.net.tune(None, |link| *link = LINK);

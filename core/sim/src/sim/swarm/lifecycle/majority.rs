@@ -16,7 +16,7 @@ impl World {
     pub(super) fn check_removals(&mut self) -> Option<()> {
         let node = self.leader()?;
         let (leader, settled) = (node.id(), node.machine().members().settled());
-        // In the middle of a step, it is open which voters would be left.
+        // During a membership change, it is unclear which voters would remain.
         (settled == node.configuration()).then_some(())?;
         let is_connected = &|id| self.network.is_linked(leader, id);
         let check = ChangeCheck { node, is_connected };

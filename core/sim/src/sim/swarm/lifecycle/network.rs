@@ -1,4 +1,4 @@
-//! Greetings, and connections that both ends have admitted. A cluster's own network carries the
+//! Handshakes, and connections that both ends have admitted. A cluster's own network carries the
 //! messages of such a connection, and loses them when it ends.
 
 use alloc::boxed::Box;
@@ -13,7 +13,7 @@ use crate::base::time::{Span, Time};
 use crate::node::NodeInput;
 use crate::sim::{Property, SimAction};
 
-/// When a greeting to a server that is cut off is given up.
+/// The timeout of a handshake with an unreachable server.
 const TIMEOUT: Span = Span::from_ms(2_000);
 
 #[derive(Default)]
@@ -32,7 +32,8 @@ pub(super) struct Network {
 struct Link {
     /// Whether a partition has hit it. The ends notice once that is over.
     is_broken: bool,
-    /// The configuration of each end at the handshake. A server looks again only when it changes.
+    /// The configuration of each end at the handshake. A server checks admission again only when it
+    /// changes.
     admitted_at: [(NodeId, Option<Index>); 2],
 }
 
@@ -272,7 +273,7 @@ impl World {
             if let Some(sim) = self.sim_of(id) {
                 sim.notify(id, NodeInput::PeerLost { peer });
             }
-            // Its next tick carries out what follows from this.
+            // The lifecycle's outputs are carried out in its next tick.
             self.with_lifecycle(id, |lifecycle, node| {
                 lifecycle.handle(now, Input::Unlinked(peer), node)
             });

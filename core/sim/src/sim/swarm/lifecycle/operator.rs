@@ -1,4 +1,4 @@
-//! An operator who does only what the servers advise, and the chaos that gets in the way.
+//! An operator who does only what the servers advise, and the random faults that interfere.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -15,7 +15,7 @@ use crate::node::{Admin, Reconfigure, View};
 use crate::sim::Property;
 
 const LOOK_EVERY: Span = Span::from_ms(200);
-/// The time that the operator has once the chaos is over, and when a copy is slow.
+/// The operator's time limit after the random faults stop, and the limit when a copy is slow.
 const LIMIT: Span = Span::from_ms(90_000);
 const LONG_COPY_LIMIT: Span = Span::from_ms(400_000);
 /// The longest that a restored cluster waits by itself.
@@ -45,7 +45,8 @@ impl World {
     /// Follows the servers' advice until `is_done`, which may act too.
     pub(super) fn work_until(&mut self, mut is_done: impl FnMut(&mut Self) -> bool) -> Flow {
         let has_narrow_link = self.clusters.values().any(|sim| !sim.net.narrow.is_empty());
-        // Ballast outlives its episode, and a slow disk can take minutes to catch up on it.
+        // The bulk data from `add_ballast` outlives its episode, and a slow disk can take minutes
+        // to copy it.
         let is_copy_slow = has_narrow_link || (self.has_ballast && self.has_slow_disk);
         let limit = if is_copy_slow || !self.network.delays.is_empty() {
             LONG_COPY_LIMIT
@@ -107,7 +108,7 @@ impl World {
         Ok(())
     }
 
-    /// Whether a server serves in its wanted role, according to all of its views.
+    /// Whether a server serves in its intended role, according to all of its views.
     pub(super) fn is_in_place(&self, id: NodeId) -> bool {
         let has_role = |view: View<'_>| {
             let views = [view.configuration(), view.machine().members().settled()];
@@ -178,7 +179,8 @@ impl World {
         }
     }
 
-    /// Runs a command that was meant for another directory, or goes back to an earlier peer list.
+    /// Makes an operator error: runs a command meant for another directory, or reverts to an
+    /// earlier peer list.
     fn slip(&mut self, id: NodeId) {
         let intent = match self
             .server(id)
@@ -299,7 +301,8 @@ impl World {
         self.change(id, Some(member))
     }
 
-    /// Asks the leader to give a server this seat, or to remove it. Returns `None` if it refuses.
+    /// Asks the leader to add a server as this member, or to remove it if `seat` is `None`. Returns
+    /// `None` if the leader refuses.
     pub(super) fn change(&mut self, id: NodeId, seat: Option<Member>) -> Option<()> {
         self.check_removals();
         let leaving = Vec::from_iter(seat.is_none().then_some(id));

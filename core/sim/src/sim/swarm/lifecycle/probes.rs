@@ -48,7 +48,7 @@ impl World {
     pub(super) fn run_probes(&mut self, id: NodeId) -> Option<()> {
         let run = self.servers[id.0 as usize - 1].run.as_mut()?;
         let sim = self.clusters.get_mut(&run.cluster?)?;
-        // Steady writes at the leader keep a slow learner from ever being level with it.
+        // Frequent writes at the leader keep a slow learner from ever catching up completely.
         let leads = sim.node(id)?.leader() == Some(id);
         let next_at = self.now + Span::from_ms(if leads { 100 } else { 700 });
         for (place, probe) in run.probes.iter_mut().enumerate() {

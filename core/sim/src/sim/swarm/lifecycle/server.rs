@@ -148,7 +148,8 @@ impl World {
                 .as_ref()
                 .and_then(|zookeeper| zookeeper.files_of(id)),
             planted: self.flaw,
-            // `auto-join` needs it, and the other runs cover clusters without it.
+            // `auto-join` needs authenticated peers, and the other runs cover clusters without
+            // them.
             peer_trust: if self.auto_join {
                 PeerTrust::Authenticated
             } else {
@@ -238,7 +239,8 @@ impl World {
             let Some(output) = run.lifecycle.next_output() else {
                 return self.wake_node(id);
             };
-            // Greetings and log lines are so frequent that they would take nearly all crashes.
+            // Handshakes and log lines do not count, or nearly all crashes would happen at one of
+            // them.
             let is_routine = matches!(
                 output,
                 Output::Greet { .. } | Output::Info(_) | Output::Warn(_)
@@ -292,7 +294,7 @@ impl World {
         }
     }
 
-    /// Lets the node take what the lifecycle has told it.
+    /// Steps the node, so that it handles the lifecycle's inputs.
     fn wake_node(&mut self, id: NodeId) {
         if let Some(sim) = self.sim_of(id)
             && sim.member(id).is_some_and(|member| member.has_notices())

@@ -1,4 +1,4 @@
-//! How a cluster comes to be, and what happens to it afterwards.
+//! How a cluster is founded, and the episodes that follow.
 
 mod changes;
 mod defects;
@@ -205,7 +205,8 @@ impl World {
         Ok(())
     }
 
-    /// The mirror raises its alarm if and only if it can see that ZooKeeper has gone on.
+    /// The mirror raises its alarm if and only if it can see that ZooKeeper has accepted further
+    /// writes.
     fn check_alarm(&mut self, id: NodeId) {
         let Some((zookeeper, run)) = self.zookeeper.as_ref().zip(self.server(id).run.as_ref())
         else {
@@ -222,7 +223,7 @@ impl World {
         }
     }
 
-    /// Wants one more server, whose disk is empty.
+    /// Adds a server with an empty disk to the intended membership.
     fn want(&mut self, role: MemberRole) -> Option<NodeId> {
         let id = SERVERS
             .into_iter()
@@ -348,7 +349,8 @@ impl World {
             self.lose_disk(*id, list.clone());
         }
         self.handicap(lost[0])?;
-        // Listening works only if a member gets through. Otherwise, the new cluster must yield.
+        // An empty server listens for an existing cluster before founding one, which works only if
+        // a member reaches it. Otherwise, the new cluster must yield.
         let may_split = self
             .server(lost[0])
             .cluster_id
@@ -382,7 +384,8 @@ impl World {
     fn lose_disk(&mut self, id: NodeId, listed: Vec<NodeId>) {
         self.wipe(id);
         self.server_mut(id).listed = listed;
-        // Listening may fail, and an import never yields. The manual asks for this.
+        // An empty server may not hear of the cluster, and an imported cluster never yields, so the
+        // manual says to remove ZooKeeper's files.
         if let Some(zookeeper) = &mut self.zookeeper {
             zookeeper.files.remove(&id);
         }
@@ -401,7 +404,8 @@ impl World {
 mod tests {
     use super::*;
 
-    /// With the small parts of a life, the copy would miss the deadline on the learner's own link.
+    /// With the small snapshot parts of a lifecycle run, the copy would miss the deadline on the
+    /// learner's own link.
     #[test]
     fn a_run_may_end_while_a_distant_learner_receives_a_snapshot() {
         let live = |world: &mut World| {

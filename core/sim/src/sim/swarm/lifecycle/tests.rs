@@ -14,7 +14,7 @@ pub(super) fn succeeds(story: impl FnOnce(&mut World) -> Flow) {
     assert!(flow.is_ok());
 }
 
-/// A joiner that replays an old configuration is in the same position as this laggard.
+/// A joiner that replays an old configuration is in the same situation as this lagging member.
 #[test]
 fn a_link_is_not_dropped_again_while_its_end_keeps_an_old_configuration() {
     succeeds(|world| {

@@ -30,9 +30,9 @@ pub(super) struct ZooKeeper {
     pub(super) fence: Fence,
     /// The logins that its clients rely on.
     pub(super) logins: Logins,
-    /// How far the files of each server go, for a swap.
+    /// The last zxid in each server's files, for a swap.
     pub(super) files: BTreeMap<NodeId, u64>,
-    /// The last zxid of a take-over that said that it lacked evidence.
+    /// The last zxid of a takeover that warned that it lacked evidence.
     pub(super) unproven: Option<u64>,
     /// When a write that has passed the fence is committed.
     commits_at: Option<Time>,
@@ -217,7 +217,8 @@ impl World {
                 return None;
             }
             Task::Switch => {
-                // Writes may be missing only if the evidence was, and the mirror has said so.
+                // Writes may be missing only if the mirror lacked evidence that it had them all,
+                // and warned about that.
                 let lacks_evidence = !follower.has_held || zookeeper.fence == Fence::Lost;
                 if lacks_evidence && !run.lifecycle.take_over().caveats.is_empty() {
                     // A mirror that crashes while switching starts over from what the cluster has

@@ -18,20 +18,21 @@ const SOCKET_BYTES: usize = scaled(256 << 10);
 pub(super) struct Client {
     /// The requests that the server has not read yet.
     pub(super) requests: VecDeque<Request>,
-    /// The bytes that it reads in one tick. A client that reads nothing is promised nothing.
+    /// The bytes that it reads in one tick. No guarantee is checked for a client that reads
+    /// nothing.
     pub(super) speed: usize,
-    /// What a limited link brings it in this tick.
+    /// Its share of a limited link's bandwidth in this tick.
     pub(super) link_share: Option<usize>,
     /// The bytes that it has read since the server last looked.
     pub(super) taken: usize,
     /// The bytes of a large request that it sends in one tick, and those that are left in this one.
     pub(super) upload_speed: usize,
     may_upload: usize,
-    /// It sends no more than this much of a request, and is then promised nothing.
+    /// It stalls after this many bytes of a request, and no guarantee is then checked for it.
     pub(super) stalls_at: Option<usize>,
     /// Whether it waits for the server however long that takes, as with a long session timeout.
     pub(super) never_gives_up: bool,
-    /// Whether an error is no harm to it, and the last one.
+    /// Whether an error reply is acceptable for this client, and the last such error.
     pub(super) may_be_refused: bool,
     pub(super) refusal: Option<Error>,
     /// Whether it pings. Some clients do not while they receive something.
@@ -153,7 +154,7 @@ impl Client {
         };
     }
 
-    /// Reads and sends what is due. Returns what this client has suffered, if anything.
+    /// Reads and sends what is due. Fails if a guarantee to this client is violated.
     pub(super) fn tick(&mut self, now: Time) -> Result<(), String> {
         if let Some(complaint) = self.complaint.take() {
             return Err(complaint);

@@ -23,7 +23,7 @@ struct Lane {
     queued: usize,
 }
 
-/// About the encoded length of a message.
+/// The approximate encoded length of a message.
 pub(super) fn length_of(message: &PeerMessage) -> usize {
     match message {
         PeerMessage::Raft(message) => message.encoded_bytes() as usize,

@@ -27,7 +27,7 @@ const HEADER: usize = 32;
 
 pub(super) struct Port {
     limits: Limits,
-    /// The number of a connection is the place of its client.
+    /// A connection's ID is the index of its client.
     conns: BTreeMap<ConnId, Conn>,
     turns: Turns<ConnId, ConnId>,
     accounts: Accounts,
@@ -37,7 +37,7 @@ pub(super) struct Port {
     pipelines: Rc<Pipelines>,
     long_requests: LongRequests,
     /// The inputs of the next step, the bytes of the writes among them, and the connections that
-    /// have shown life.
+    /// were active.
     inputs: Vec<NodeInput>,
     write_bytes: u64,
     touched: Vec<ConnId>,
@@ -120,7 +120,7 @@ impl Port {
         }
         let places = self.conns.keys().map(|id| id.0 as usize);
         let mut readers: Vec<usize> = places.filter(|place| clients[*place].wants() > 0).collect();
-        // The last ones get what the others leave, so that place must rotate.
+        // The last readers get the bandwidth that the others leave unused, so rotate the order.
         let first = (now.0 / TICK.0) as usize % readers.len().max(1);
         readers.rotate_left(first);
         let mut left = self.bandwidth;

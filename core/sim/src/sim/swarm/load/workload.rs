@@ -1,5 +1,5 @@
 //! The uneven loads. Sizes are given in a server's bytes. Meanwhile a light reader at each member
-//! must notice nothing.
+//! must be unaffected.
 
 mod oversized;
 
@@ -24,8 +24,8 @@ const WAIT_TIMEOUT: Span = Span::from_ms(30_000);
 const PROMPTLY: Span = Span::from_ms(200);
 /// The time in which a large request is served although others hold its memory and do nothing.
 const A_FEW_SECONDS: Span = Span::from_ms(5_000);
-/// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that
-/// go on.
+/// The speed at which a follower 80 ms away must catch up, in bytes per second on top of the
+/// ongoing writes.
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -59,7 +59,8 @@ pub enum Workload {
     SlowLink,
     /// A worker pool stops in the middle of large requests, beside a client that sends one slowly.
     StalledWriters,
-    /// A stranger starts a long request, and a client asks for more than the budget holds.
+    /// An unauthenticated client starts a long request, and a client asks for more than the budget
+    /// holds.
     Oversized,
 }
 
@@ -90,7 +91,7 @@ impl Workload {
             Self::Watchers => 32,
             // A budget for such requests is large.
             Self::LongRequest => 128,
-            // That of the smallest budget.
+            // The share under the smallest budget.
             _ => 16,
         }
     }
@@ -159,11 +160,11 @@ impl Load {
             Workload::StalledWriters => self.stalled_writers(main, at),
             Workload::Oversized => self.oversized(main, at),
         }?;
-        // Some harm shows late.
+        // Some violations appear only after a delay.
         self.pass(Span::from_ms(600))
     }
 
-    /// Connects a client, which logs in if it must, and returns its place.
+    /// Connects a client, which logs in if it must, and returns its index.
     fn open(&mut self, at: NodeId) -> usize {
         let client = self.open_without_login(at);
         if let Some(scheme) = self.sim.settings().node.enforce_auth.first().cloned() {
@@ -293,7 +294,7 @@ impl Load {
     }
 
     fn pipelines(&mut self, main: usize, at: NodeId) -> Flow {
-        // Each fills another window: requests, the share of deep pipelines, or bytes.
+        // Each shape hits a different limit: requests, the share of deep pipelines, or bytes.
         let shapes = [(0, 1_100, 200), (64, 100, 1_000), (0, 8, 900_000)];
         let (others, writes, bytes) = shapes[self.rng.below(3) as usize];
         self.ask(main, [persistent("/a", 0), persistent("/b", 100_000)])?;
@@ -377,7 +378,7 @@ impl Load {
         self.within(PROMPTLY, "a write passes stalled readers", is_done)?;
         let is_done = |load: &Self| load.clients[bystander].is_done();
         self.within(PROMPTLY, "a large read passes stalled readers", is_done)?;
-        // It joins the line after the whole worker pool.
+        // It queues after the whole worker pool.
         self.pass(Span::from_ms(500))?;
         self.clients[main].send([get]);
         let is_done = |load: &Self| load.clients[main].is_done();
@@ -440,7 +441,7 @@ impl Load {
         self.clients[main].send([set("/a", 100)]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(PROMPTLY, "a small write passes stalled writers", is_done)?;
-        // The second takes longer than a request may stand still.
+        // The second upload lasts longer than the stall limit of a request.
         for (writer, seconds) in writers.into_iter().zip([0, 3]) {
             let client = &mut self.clients[writer];
             // Its pings are stuck after the request.
@@ -458,7 +459,7 @@ impl Load {
         const EVERY: Span = Span::from_ms(50);
         /// That makes 500 per second.
         const BATCH: u64 = 25;
-        /// What is created in the time to live, the interval between checks and half a second.
+        /// The znodes created during one TTL, one check interval and a margin of 500 ms.
         const MOST_ZNODES: u64 = BATCH * (200 + 1_000 + 500) / EVERY.as_ms();
         self.ask(main, [persistent("/a", 0)])?;
         let other = self.open_many(1, at)?[0];
@@ -516,7 +517,7 @@ impl Load {
                 self.sim.intervene(&SimAction::Delay { link, min, max });
             }
         }
-        // 4 MB a second.
+        // 4 MB per second.
         self.repeat(main, set("/0", ZNODE_BYTES), Span::from_ms(25));
         self.sim.boot(far);
         self.take_over(far);

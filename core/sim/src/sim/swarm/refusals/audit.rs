@@ -51,7 +51,7 @@ struct Claim {
     is_in_use: bool,
     /// The first index at which it was seen not to exist.
     deleted_at: Option<Index>,
-    /// Since when its worker has had all that it needs to know of the deletion.
+    /// Since when its worker has had enough information to know of the deletion.
     knowable_since: Option<Time>,
 }
 
@@ -81,7 +81,7 @@ impl Audit {
         Ok(())
     }
 
-    /// Takes over the entries that a member has just applied.
+    /// Processes the entries that a member has just applied.
     fn follow(&mut self, sim: &Sim, view: View<'_>) -> Verdict {
         let indexes = self.applied.0 + 1..=view.applied().0;
         let writes = Vec::from_iter(indexes.filter_map(|at| Write::of(view.entry(Index(at))?)));
@@ -186,8 +186,8 @@ impl Audit {
         Ok(())
     }
 
-    /// The earlier contenders of all clients are not in a holder's way, whether or not they
-    /// know yet that they hold the lock.
+    /// Checks that no earlier contender of any client blocks a holder, even if that contender does
+    /// not know yet that it holds the lock.
     fn check_holders(&self, client: &ClientView, pool: &WorkerPool) -> Verdict {
         let demand_of = |path: &str| {
             if path.contains("__rlock__") {

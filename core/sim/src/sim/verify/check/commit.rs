@@ -12,7 +12,7 @@ use crate::sim::place_of;
 use crate::sim::world::disk::Disk;
 
 impl Checker {
-    /// Looks at a leader that has just been elected, and at what a member has just committed.
+    /// Checks a newly elected leader, and the entries that a member has just committed.
     pub(super) fn leader_completeness(&mut self, id: NodeId, view: View<'_>, disks: &[&Disk]) {
         self.new_leader_has_all(id, view);
         let Some(shadow) = shadow(&mut self.shadows, id) else {
@@ -55,7 +55,7 @@ impl Checker {
         }
     }
 
-    /// Whether a member's log up to an index is another one than was committed, as far as both are
+    /// Whether a member's log up to an index differs from the committed log, as far as both are
     /// kept.
     fn differs(&mut self, id: NodeId, index: u64) -> bool {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
@@ -66,7 +66,7 @@ impl Checker {
         shadow.log.first() <= index && all.is_some() && own != all
     }
 
-    /// Takes over what a member is the first to commit. False if the member does not have it.
+    /// Records the entries that this member is the first to commit. Returns false if it lacks them.
     fn follow_commit(&mut self, id: NodeId, view: View<'_>) -> bool {
         let (commit, known) = (view.commit(), self.committed.next() - 1);
         if self.differs(id, known) {
@@ -96,8 +96,8 @@ impl Checker {
         true
     }
 
-    /// An entry that is committed is on the disks of a majority, in a joint configuration of each
-    /// of both.
+    /// Checks that a committed entry is on a majority of disks. A joint configuration needs a
+    /// majority of both the old and the new voters.
     fn is_on_majority(&mut self, id: NodeId, commit: Index, disks: &[&Disk]) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;

@@ -1,5 +1,6 @@
-//! What a member says must survive a crash at that moment: the facts in each message, the state
-//! that clients see, and after a crash what was said before it.
+//! Checks that everything a member reports would survive a crash at that moment: the contents of
+//! each message, and the state that clients see. After a crash, checks the disk against what the
+//! member had reported.
 
 use super::{Checker, Finding, Property, Shadow, shadow};
 use crate::base::id::{Index, NodeId, Term};
@@ -9,7 +10,7 @@ use crate::sim::world::disk::Disk;
 use crate::wire::message::PeerMessage;
 
 impl Checker {
-    /// A member's process has ended, and its disk shows this: all that the member had said.
+    /// Checks that the disk of a crashed member holds everything that the member had reported.
     pub(crate) fn crashed(&mut self, id: NodeId, image: &Boot) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;
@@ -41,8 +42,8 @@ impl Checker {
         }
     }
 
-    /// A member sends a message, and its disk holds the term, the vote and the entries that the
-    /// message states.
+    /// Checks that a member's disk holds the term, the vote and the entries that its message
+    /// reports.
     pub(crate) fn durable_before_sent(
         &mut self,
         id: NodeId,
@@ -81,7 +82,7 @@ impl Checker {
         self.found.extend(broken.into_iter().flatten());
     }
 
-    /// A member shows a client the state at this zxid, and its disk holds that state. With a
+    /// Checks that a member's disk holds the state at the zxid that it shows to a client. With a
     /// reserve it is enough that the state is committed, which `is_on_majority` has found on the
     /// disks of a majority.
     pub(crate) fn durable_before_shown(&mut self, id: NodeId, zxid: Index, disk: &Disk) {
@@ -99,7 +100,7 @@ impl Checker {
 }
 
 impl Shadow {
-    /// The member votes for a candidate: the vote is on its disk, and the only one in that term.
+    /// Checks that a vote is on the member's disk, and is its only one in that term.
     fn vote(
         &mut self,
         id: NodeId,
@@ -127,7 +128,7 @@ impl Shadow {
         [not_on_disk, twice]
     }
 
-    /// The member says that it has all entries up to an index: they are on its disk.
+    /// Checks that all entries up to an acknowledged index are on the member's disk.
     fn acknowledge(
         &mut self,
         id: NodeId,

@@ -146,7 +146,7 @@ pub enum Finding {
         /// The member's commit index.
         commit: Index,
     },
-    /// A member commits an entry that it does not have.
+    /// A member commits an entry that differs from the one already committed at that index.
     CommitsMissing {
         /// The member.
         node: NodeId,
@@ -178,18 +178,18 @@ pub enum Finding {
         /// The commit index.
         commit: Index,
     },
-    /// A leader goes on although its disk does not answer.
+    /// A leader keeps leading although its disk does not respond.
     DiskSilent {
         /// The leader.
         node: NodeId,
         /// How long the disk has been silent, in milliseconds.
         ms: u64,
     },
-    /// A member acts by another configuration than the latest in its log.
+    /// A member uses a configuration other than the latest in its log.
     OldMembers {
         /// The member.
         node: NodeId,
-        /// The index of the configuration that the member acts by.
+        /// The index of the configuration that the member uses.
         at: Index,
         /// The index of the latest configuration.
         newest: Index,

@@ -62,9 +62,9 @@ impl Checker {
         }
     }
 
-    /// Entries at the end may be gone, or replaced by others. A leader never changes its own log,
-    /// and no member takes back an entry that it has acknowledged in this term. Returns the last
-    /// index that stayed as it was.
+    /// Checks for entries that were removed or replaced at the end of the log. A leader never
+    /// changes its own log, and no member takes back an entry that it has acknowledged in this
+    /// term. Returns the last index that stayed as it was.
     fn follow_removal(&mut self, id: NodeId, view: View<'_>) -> u64 {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return 0;
@@ -101,8 +101,8 @@ impl Checker {
         same
     }
 
-    /// Takes over the entries after an index. Logs that hold an entry of the same index and term
-    /// are equal up to that entry.
+    /// Adds the entries after an index to the shadow, and checks log matching: logs that hold an
+    /// entry of the same index and term are equal up to that entry.
     fn follow_new_entries(&mut self, id: NodeId, view: View<'_>, after: u64) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;

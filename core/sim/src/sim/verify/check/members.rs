@@ -1,5 +1,5 @@
-//! What must hold about changes of the configuration. The checks read configurations from the logs,
-//! not from what members make of them.
+//! Invariants of membership changes. The checks read configurations from the logs, instead of
+//! trusting the members' own view of them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -17,8 +17,8 @@ use crate::sim::world::disk::Disk;
 pub(super) type Joined = BTreeMap<(NodeId, ReplicaId), Index>;
 
 impl Checker {
-    /// Each member acts by the latest configuration in its log, committed or not. If the log has
-    /// none, the member acts by the one in force at the index of its snapshot.
+    /// Checks that a member uses the latest configuration in its log, committed or not. If the log
+    /// has none, it must use the one in force at the index of its snapshot.
     pub(super) fn latest_configuration(&mut self, id: NodeId, view: View<'_>) {
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return;

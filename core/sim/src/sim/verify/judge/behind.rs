@@ -175,7 +175,8 @@ fn missed_of<'a>(all: &'a [Wrote], call: &Call, there: bool, sets: bool) -> Opti
     let Some(CallEnd::Returned { time, zxid, .. }) = &call.end else {
         return None;
     };
-    // Whether a write of these kinds may have come between this write and the state of the reply.
+    // Whether a write of these kinds may have happened between this write and the state that the
+    // reply reflects.
     let undone = |wrote: &Wrote, kinds: &[Kind]| {
         let may = |other: &Wrote| {
             kinds.contains(&other.kind) && other.asked <= *time && wrote.asked <= other.acknowledged

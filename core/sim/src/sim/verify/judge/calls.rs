@@ -22,7 +22,7 @@ use crate::sim::verify::linearizability::{
     Cell, Contradiction, History, Operation, Outcome, Reason, Start, Step, get, put,
 };
 
-/// A history of operations, with the names behind its numbers.
+/// A history of operations, with the paths and values that its numbers represent.
 pub(super) struct Recorded {
     /// The operations.
     pub(super) history: History,
@@ -33,8 +33,8 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    /// The state at a quiet moment by paths and data, without some trees. Of the operations that
-    /// have taken effect, only those in `kept` are named.
+    /// Converts the state at a quiet moment to paths and data, leaving out the subtrees in
+    /// `without`. Of the operations that have taken effect, only those in `kept` are listed.
     pub(super) fn base(&self, start: &Start, kept: &[usize], without: &BTreeSet<String>) -> Base {
         let mut base = Base::default();
         let counts = |path: &str| !without.contains(top(path));
@@ -67,7 +67,7 @@ impl Recorded {
         base
     }
 
-    /// The trees that an operation touches.
+    /// The top-level subtrees that an operation touches.
     fn own_tops(&self, number: usize) -> Vec<&str> {
         let what = &self.history.operations[number].what;
         let mut keys: Vec<usize> = what.steps().iter().map(|step| step.key()).collect();
@@ -78,13 +78,15 @@ impl Recorded {
         tops.collect()
     }
 
-    /// The trees that these operations touch, with all trees that other operations join to them.
+    /// The top-level subtrees that these operations touch, and all that other operations link to
+    /// them.
     pub(super) fn tops(&self, operations: impl IntoIterator<Item = usize>) -> BTreeSet<String> {
         let tops = operations.into_iter().flat_map(|one| self.own_tops(one));
         self.joined(tops.collect())
     }
 
-    /// The trees in which possible states differ, with all trees that operations join to them.
+    /// The top-level subtrees in which the possible states differ, and all that operations link to
+    /// them.
     pub(super) fn differing(&self, ways: &[Start]) -> BTreeSet<String> {
         let mut tops = BTreeSet::new();
         for (one, other) in ways.iter().zip(&ways[1..]) {
@@ -118,7 +120,7 @@ impl Recorded {
         tops.into_iter().map(String::from).collect()
     }
 
-    /// A contradiction by paths, data and calls.
+    /// Describes a contradiction in terms of paths, data and calls.
     pub(super) fn describe(&self, contradiction: &Contradiction) -> Misfit {
         let number = contradiction.operation;
         let (client, tag) = self.calls.get(number).copied().unwrap_or((ClientId(0), 0));
@@ -228,7 +230,7 @@ impl Recorded {
     }
 }
 
-/// Numbers for names, in the order in which the names came.
+/// Interns names: gives each a number, in order of first use.
 struct Names<T> {
     numbers: BTreeMap<T, usize>,
     all: Vec<T>,
@@ -313,8 +315,8 @@ impl Recorder {
         }
     }
 
-    /// Notes the znodes that a call hides if replies from `until` on do not count. Must see all
-    /// calls before `take` sees the first.
+    /// Records the znodes that a call makes untrackable, ignoring replies from `until` on. Must see
+    /// all calls before `take` sees the first.
     pub(super) fn look(&mut self, call: &Call, until: Time) {
         let is_open = answer(call, until).is_none_or(|(_, reply)| is_unknown(reply));
         for op in ops(&call.request) {
@@ -372,7 +374,7 @@ impl Recorder {
             }
         }
         let calls = self.recorded.calls.iter().enumerate();
-        // An operation that took effect in a tree which is left out may as well take effect later.
+        // An operation that took effect in a skipped subtree can be treated as still pending.
         let is_left_out = |number: usize| {
             let mut tops = self.recorded.own_tops(number).into_iter();
             tops.any(|top| self.skipped.contains(top))
@@ -387,7 +389,7 @@ impl Recorder {
         self.is_key(path) && !self.skipped.contains(top(path))
     }
 
-    /// Adds a call. `before` is the call before it of the same client.
+    /// Adds a call. `before` is the same client's previous call.
     pub(super) fn take(
         &mut self,
         client: ClientId,
@@ -400,7 +402,7 @@ impl Recorder {
             return;
         };
         let is_unknown = matches!(operation.what, Outcome::Unknown(_));
-        // An unknown number excludes no order, and a check changes nothing.
+        // An unknown sequence number rules out no order, and a check changes nothing.
         let is_idle = |step: &Step| matches!(step, Step::Next { .. } | Step::Check { .. });
         if is_unknown && operation.what.steps().iter().all(is_idle) {
             return;
@@ -653,7 +655,7 @@ impl Recorder {
         self.hidden.is_above(path) || self.vague.contains(top(path))
     }
 
-    /// The number of a path. Its ancestors get lower numbers.
+    /// The key number of a path. Its ancestors get lower numbers.
     fn number(&mut self, path: &str) -> usize {
         let keys = &mut self.recorded.keys;
         if let Some(number) = keys.numbers.get(path) {

@@ -1,5 +1,5 @@
-//! Znodes that the search cannot follow: those whose names no reply has told, and trees that are
-//! given up.
+//! Znodes that the search cannot track: those whose names no reply has revealed, and abandoned
+//! subtrees.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -7,12 +7,12 @@ use alloc::string::String;
 
 use litemap::LiteMap;
 
-/// Sequential creates of unknown outcome that are remembered.
+/// The most sequential creates of unknown outcome that are remembered.
 const STEMS: usize = 4_096;
 /// Digits of the number of a sequential znode.
 const DIGITS: usize = 10;
 
-/// The path of the tree directly below the root that a path lies in.
+/// The top-level subtree that contains a path.
 pub(super) fn top(path: &str) -> &str {
     let end = path.get(1..).and_then(|rest| rest.find('/'));
     &path[..end.map_or(path.len(), |end| end + 1)]
@@ -88,8 +88,8 @@ impl Hidden {
         first.is_some_and(|stem| stem.starts_with(&below))
     }
 
-    /// Gives trees up while there is too much to remember. Returns false if even that does not
-    /// help.
+    /// Abandons subtrees until the remembered state fits its limit. Returns false if it still does
+    /// not fit.
     pub(super) fn fits(&mut self) -> bool {
         while STEMS < self.stems.len() {
             let in_trees = self.stems.iter().filter(|stem| parent(stem) != Some(""));

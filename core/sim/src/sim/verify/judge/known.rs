@@ -9,7 +9,8 @@ use bytes::Bytes;
 use super::hidden::fullest_top;
 use crate::sim::ClientId;
 
-/// Znodes that are kept of a state. Beyond that, the tree with the most znodes is given up.
+/// The most znodes that are kept per state. Beyond that, the largest top-level subtree is
+/// abandoned.
 pub(super) const KNOWN: usize = 1_024;
 
 /// A possible state of the tree at a quiet moment.
@@ -17,10 +18,10 @@ pub(super) const KNOWN: usize = 1_024;
 pub(super) struct Base {
     /// The znodes.
     pub(super) cells: Vec<Known>,
-    /// The highest number that each parent has given.
+    /// The highest sequence number that each parent has assigned.
     pub(super) counters: Vec<(Arc<str>, u64)>,
-    /// Calls of unknown outcome that have taken effect in this state, although they go on into the
-    /// next window.
+    /// Calls of unknown outcome that have taken effect in this state, although they carry over into
+    /// the next window.
     pub(super) gone: Vec<(ClientId, u64)>,
 }
 
@@ -35,7 +36,7 @@ pub(super) struct Known {
 }
 
 impl Base {
-    /// The tree with the most znodes, if all trees together have too many.
+    /// The largest top-level subtree, if the state has more than `KNOWN` znodes.
     pub(super) fn excess(&self) -> Option<String> {
         if self.cells.len() <= KNOWN {
             return None;

@@ -18,8 +18,8 @@ pub struct Misfit {
     pub did: String,
     /// The states of the call's znodes in each possible order of the other calls. At most 8.
     pub met: Vec<Vec<Met>>,
-    /// The parents of sequential znodes, with the highest number that each had given before the
-    /// call.
+    /// The parents of sequential znodes, with the highest sequence number that each had assigned
+    /// before the call.
     pub highest: Vec<(String, u64)>,
 }
 

@@ -1,7 +1,7 @@
 //! Judges the calls of a long run in windows that end at quiet moments. Every call that began
 //! before a quiet moment has returned before it. So all that remains of a window is the set of
-//! possible states after it, which is most often a single one. Calls of unknown outcome go on into
-//! the next window, because they may still take effect.
+//! possible states after it, which is most often a single one. Calls of unknown outcome carry over
+//! into the next window, because they may still take effect.
 //!
 //! If the search takes too long, or leaves too many possible states, the window leaves out the
 //! trees that cause it, with all trees that a transaction joins to them. The next window knows of
@@ -28,10 +28,10 @@ use crate::sim::verify::linearizability::{
     BUDGET, Contradiction, Failure, Outcome, Outcomes, Start, Step, are_alike, get,
 };
 
-/// Possible states at a quiet moment.
+/// The most possible states that are kept at a quiet moment.
 const WAYS: usize = 16;
-/// Calls of unknown outcome that go on into the next window. Beyond that, the trees of the oldest
-/// are given up.
+/// The most calls of unknown outcome that carry over into the next window. Beyond that, the
+/// subtrees of the oldest are abandoned.
 const CARRIED: usize = 512;
 /// How often a window is searched again without the trees that were too hard. After that it is left
 /// out as a whole.
@@ -55,9 +55,9 @@ pub enum Judgement {
     },
     /// No order explains them.
     Broken {
-        /// When the reply came that fits nowhere.
+        /// When the reply arrived that no order explains.
         at: Time,
-        /// That reply, and what its call met.
+        /// That reply, and the states that its call could have seen.
         why: Misfit,
     },
     /// Not known, because calls were lost before they were judged.
@@ -141,7 +141,7 @@ impl Judge {
         self.end.clone().unwrap_or(Judgement::Undecided)
     }
 
-    /// Judges for good all calls before `cut`. Replies from `until` on do not count.
+    /// Finalises the judgement of all calls before `cut`. Replies from `until` on do not count.
     pub(crate) fn close(&mut self, calls: &[Asked<'_>], (cut, until): (Time, Time)) {
         if self.end.is_some() {
             return;
@@ -200,7 +200,7 @@ impl Judge {
         self.forget();
     }
 
-    /// Gives trees up while there is too much to remember.
+    /// Abandons subtrees until the remembered state fits its limit.
     fn forget(&mut self) {
         while let Some(most) = self.bases.iter().find_map(Base::excess) {
             self.hidden.give_up(&most);
@@ -219,9 +219,9 @@ impl Judge {
         self.end.get_or_insert(Judgement::Undecided);
     }
 
-    /// The last quiet moment up to `now`. After `must` a moment with calls under way will do, with
-    /// as few as possible; these calls then count as never answered. The second moment says from
-    /// when on replies do not count.
+    /// Finds the last quiet moment up to `now`. After `must`, settles for the moment with the
+    /// fewest calls in flight, which then count as never answered. Also returns the time from which
+    /// replies are ignored.
     pub(crate) fn quiet(&self, calls: &[Asked<'_>], now: Time, must: Time) -> Option<(Time, Time)> {
         // Znodes that are hidden only at this moment count as well.
         let mut recorder = Recorder::new(&self.hidden, &self.vague, &BTreeSet::new());
@@ -388,8 +388,8 @@ impl Window {
     }
 }
 
-/// The operations of unknown outcome that go on: those that have not taken effect in every possible
-/// state, and those that another one can stand for.
+/// The operations of unknown outcome that carry over: those that have not taken effect in every
+/// possible state, and those that are interchangeable with another.
 fn kept(window: &Window, outcomes: &Outcomes) -> Vec<usize> {
     let history = &window.recorder.recorded.history;
     let steps = |number: usize| history.operations[number].what.steps();
@@ -425,7 +425,7 @@ fn shown(top: String) -> String {
     if top.is_empty() { "/".into() } else { top }
 }
 
-/// The call at this place, if it is the same client's.
+/// The call at this index, if it belongs to the same client.
 fn neighbour<'a>(calls: &[Asked<'a>], client: ClientId, at: usize) -> Option<&'a Call> {
     let (whose, call) = calls.get(at)?;
     (*whose == client).then_some(*call)

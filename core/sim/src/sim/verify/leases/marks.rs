@@ -14,8 +14,8 @@ pub(super) struct Marks {
 }
 
 impl Marks {
-    /// Looks at the state after a step. Marks that it has lost count until the next look, because
-    /// the step may have relied on them.
+    /// Records the marks after a step. Marks that the step has removed are kept until `prune`,
+    /// because the step may have relied on them.
     pub(super) fn add(&mut self, now: Time, view: View<'_>) {
         if view.applied() != self.applied {
             for (session, ms) in view.machine().silent_sessions() {

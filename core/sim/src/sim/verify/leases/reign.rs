@@ -300,7 +300,7 @@ impl Reign {
         self.ending.insert(session, idle.epoch);
         let is_current =
             view.machine().session(session).map(|session| session.epoch) == Some(idle.epoch);
-        // No client has that session, and a life checks the length of its wait.
+        // The lock-wait session has no client. The lifecycle simulation checks how long it lasts.
         if is_current && session != LOCK_WAIT_SESSION && silence < lifetime(view, session) {
             return Err(format!(
                 "proposed the expiry of session {session} only {} ms after its renewal or the \

@@ -1,6 +1,6 @@
 //! What replies demand of the order. A version that only grows must not pass a value while an
 //! operation that saw that value is still to be placed, and each version of such a key held one
-//! value. The demands let the search turn back early, and exclude no order that exists.
+//! value. These constraints let the search backtrack early, and never exclude a valid order.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use super::{Cell, History, Outcome, Start, Step};
 
 /// A key, or the counter under the key if the first part is true.
 type Slot = (bool, usize);
-/// A version or a number, or -1 for none.
+/// A version or a sequence number, or -1 for none.
 type Height = i64;
 
 /// The key holds no value.
@@ -102,7 +102,7 @@ impl Demands {
         }
     }
 
-    /// An operation is taken out again.
+    /// Undoes the placement of an operation.
     pub(super) fn put_back(&mut self, place: usize) {
         for (slot, height) in &self.of[place] {
             let open = self.open.entry(*slot).or_default();
@@ -143,7 +143,7 @@ impl Demands {
 fn demands(what: &Outcome, rising: &BTreeSet<usize>) -> Vec<(Slot, Height)> {
     let mut demands: Vec<(Slot, Height)> = Vec::new();
     let mut demand = |slot: Slot, height: Height| {
-        // Only the first step on a slot meets what other operations wrote.
+        // Only an operation's first step on a slot sees what other operations wrote.
         if demands.iter().all(|(other, _)| *other != slot) {
             demands.push((slot, height));
         }

@@ -1,6 +1,6 @@
-//! Searches for an order of the operations of one group: places one after the other, and takes them
-//! out again. The search ends with the first order, or goes on until it has found all possible
-//! states after the group.
+//! Searches for an order of the operations of one group: places them one at a time, and backtracks.
+//! The search ends with the first order, or goes on until it has found all possible states after
+//! the group.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
@@ -13,7 +13,7 @@ use super::{Contradiction, FOUND, History, Outcome, Start, Step, Verdict, put};
 
 /// Children that a contradiction lists beside the operation's own keys.
 const LISTED: usize = 3;
-/// How many earlier operations of unknown outcome are compared to find a twin.
+/// How many earlier operations of unknown outcome are compared to find an equivalent one.
 const ELDERS: usize = 32;
 
 /// A call or a return, in a list by time from which placed operations are taken out.
@@ -47,7 +47,7 @@ pub(super) struct Search<'a> {
     masks: Vec<u64>,
     /// For each operation of unknown outcome, an earlier one with the same effect on all replies.
     elders: Vec<usize>,
-    /// What lets the search turn back early.
+    /// The constraints that let the search backtrack early.
     demands: Option<Demands>,
     /// The calls and returns. The last entry is the head of the list.
     entries: Vec<Entry>,
@@ -59,12 +59,12 @@ pub(super) struct Search<'a> {
     missing: usize,
     candidates: Vec<usize>,
     seen: BTreeSet<(u64, u64)>,
-    /// The earliest return that no order has passed so far, and what its operation met.
+    /// The earliest return that no order has passed so far, and the states that its operation saw.
     furthest: usize,
     contradiction: Contradiction,
 }
 
-/// The place of an entry that does not exist.
+/// The index that stands for no entry.
 const NONE: usize = usize::MAX;
 
 /// The result of a search.
@@ -309,7 +309,7 @@ impl<'a> Search<'a> {
         self.candidates.truncate(kept);
     }
 
-    /// Whether the earlier twin of an operation is not placed yet.
+    /// Whether the earlier equivalent of an operation is not placed yet.
     fn has_elder(&self, place: usize) -> bool {
         let elder = self.elders[place];
         elder != NONE && {

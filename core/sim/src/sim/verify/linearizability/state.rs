@@ -251,7 +251,7 @@ impl<'a> State<'a> {
         then.is_none_or(|then| then == cell.version)
     }
 
-    /// Whether the key can hold a value.
+    /// Whether the key may currently hold a value.
     fn may_hold(&self, key: usize) -> bool {
         self.cells.contains_key(&key) || self.vague.contains(&key)
     }
@@ -264,7 +264,7 @@ impl<'a> State<'a> {
         }
     }
 
-    /// Whether the key can hold no value. If so, it holds none from here on.
+    /// Whether the key may currently be absent. If so, it is absent from here on.
     fn may_lack(&mut self, key: usize) -> bool {
         if !self.may_hold(key) {
             return true;
@@ -294,7 +294,7 @@ impl<'a> State<'a> {
         }
     }
 
-    /// Numbers under the key begin anew.
+    /// Resets the key's sequence counter.
     fn begin_count(&mut self, key: usize) {
         if let Some(before) = self.counter(key) {
             self.undo.push(Undo::Counter(key, Some(before)));

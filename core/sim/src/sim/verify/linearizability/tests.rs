@@ -171,7 +171,7 @@ fn a_spent_budget_is_no_verdict() {
     assert_eq!(history.check(1), Verdict::Linearizable(vec![0]));
 }
 
-/// All sets overlap, and reads decide their order. Without its memory the search would try every
+/// All sets overlap, and reads decide their order. Without memoisation, the search would try every
 /// order of the sets.
 #[test]
 fn overlapping_sets_do_not_explode() {

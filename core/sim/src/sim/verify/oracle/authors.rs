@@ -11,7 +11,7 @@ use crate::base::id::Index;
 use crate::sim::cow_vec::CowVec;
 use crate::sim::{ClientId, Property};
 
-/// Writes that are kept of each client. No seed of the usual length makes more.
+/// The most writes that are kept per client. No seed of the usual length makes more.
 const WRITES: u64 = 4_096;
 
 /// A write of the workload.
@@ -119,7 +119,7 @@ impl Authors {
         }
     }
 
-    /// Checks that a write can have taken effect at `zxid`. Returns all places that the write
+    /// Checks that a write can have taken effect at `zxid`. Returns all znodes that the write
     /// changed, the first time that it is seen.
     pub(super) fn happened(&mut self, mark: Mark, zxid: Index) -> Verdict<Vec<Target>> {
         let unknown = || {
@@ -165,7 +165,7 @@ impl Authors {
     }
 }
 
-/// The number of the write with this tag.
+/// The index of the write with this tag.
 fn find(all: &CowVec<Sent>, tag: u64) -> Option<u64> {
     let (mut low, mut high) = (all.first(), all.next());
     while low < high {

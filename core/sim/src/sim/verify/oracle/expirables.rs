@@ -77,7 +77,7 @@ impl Expirables {
         (longest.unwrap_or_default(), paths.collect())
     }
 
-    /// A client of an intervention changes the znode, which is not checked from here on.
+    /// A scripted or interactive client changes the znode, which is not checked from here on.
     pub(super) fn wild(&mut self, path: &str) {
         if let Some((mark, _)) = below_expirables(path) {
             self.all.remove(of_mark(mark));

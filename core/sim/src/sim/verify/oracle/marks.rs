@@ -1,5 +1,5 @@
-//! The places of the tree that the workload uses, and the marks of its writes. A mark names the
-//! client and the number of the call, in the znode's data or in its name.
+//! The znodes that the workload uses, and the marks of its writes. A mark names the client and the
+//! number of the call, in the znode's data or in its name.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +12,7 @@ use crate::sim::ClientId;
 
 /// Znodes of the workload that are set but never deleted.
 pub(crate) const REGISTERS: u64 = 8;
-/// Znodes of the workload that come and go.
+/// Znodes of the workload that are repeatedly created and deleted.
 pub(crate) const TOGGLES: u64 = 4;
 /// Znodes of the workload that access control lists guard. Each is created once and never deleted.
 pub(crate) const GUARDED: u64 = 2;
@@ -41,7 +41,7 @@ pub(super) const fn of_number(first: u64) -> Key<'static> {
     Key { first, rest: &[] }
 }
 
-/// A place in the tree that the workload uses.
+/// A znode that the workload uses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Target {
     Register(u64),
@@ -56,7 +56,7 @@ impl Target {
     }
 }
 
-/// The place that a path names.
+/// The target that a path names.
 pub(super) fn place(path: &str) -> Option<Target> {
     let number = |text: &str| text.parse::<u64>().ok();
     if let Some(rest) = path.strip_prefix("/k") {

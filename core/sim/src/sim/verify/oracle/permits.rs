@@ -59,7 +59,7 @@ impl Rights {
 struct Sent {
     mark: Mark,
     rights: Rights,
-    /// The version that the list is, once that is known.
+    /// The list's ACL version, once that is known.
     version: Option<i32>,
     refused: bool,
     /// The list cannot come into force after this zxid, where a later connection of its client was
@@ -90,16 +90,16 @@ impl Item for Fact {
 #[derive(Clone, Default)]
 struct Lists {
     sent: Map<Sent>,
-    /// By each state, at least this version was in force.
+    /// A lower bound on the ACL version at each zxid.
     reached: Map<Fact>,
-    /// In each state, exactly this version was in force.
+    /// The exact ACL version at each zxid.
     exact: Map<Fact>,
-    /// Whether a client of an intervention changed the list, so that it is not checked.
+    /// Whether a scripted or interactive client changed the list, so that it is not checked.
     wild: bool,
 }
 
 impl Lists {
-    /// The list with this mark is this version.
+    /// Records that the list with this mark has this ACL version.
     fn name(&mut self, place: Target, mark: Mark, version: i32) -> Verdict {
         let same = |sent: &&Sent| sent.version == Some(version) && sent.mark != mark;
         if let Some(other) = self.sent.iter().find(same) {
@@ -196,7 +196,7 @@ impl Permits {
         (!lists.wild).then_some((place, lists))
     }
 
-    /// A client of an intervention changes the list, which is not checked from here on.
+    /// A scripted or interactive client changes the list, which is not checked from here on.
     pub(super) fn wild(&mut self, path: &str) {
         if let Some((_, lists)) = self.of(path) {
             lists.wild = true;
@@ -334,7 +334,7 @@ impl Permits {
         }
     }
 
-    /// Checks a read that rests on the state at `zxid`.
+    /// Checks a read that reflects the state at `zxid`.
     fn read(
         &mut self,
         who: Option<u64>,

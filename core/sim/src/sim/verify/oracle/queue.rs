@@ -38,7 +38,7 @@ impl Keyed for Item {
     }
 }
 
-/// The number that a create got.
+/// The sequence number that a create got.
 #[derive(Clone)]
 struct Made {
     mark: Mark,
@@ -55,7 +55,7 @@ impl Keyed for Made {
 pub(super) struct Queue {
     items: Map<Item>,
     by_mark: Map<Made>,
-    /// Whether a client of an intervention changed the queue, so that it is not checked.
+    /// Whether a scripted or interactive client changed the queue, so that it is not checked.
     pub(super) wild: bool,
     /// The number of znodes that were dropped.
     pub(super) forgotten: u64,

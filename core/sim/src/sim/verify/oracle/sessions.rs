@@ -15,7 +15,7 @@ type Moments = Arc<BTreeMap<SessionId, Index>>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions {
-    /// Sessions that have ended, each with a zxid by which it had.
+    /// Sessions that have ended, each with an upper bound on the zxid of its end.
     ended: Moments,
     /// Sessions that must have ended, because an ephemeral znode of theirs was gone at this zxid.
     doomed: Moments,

@@ -1,5 +1,5 @@
 //! The changes of the workload's znodes, as replies have shown them, and how long each state is
-//! known to have stood. A reply that rests on a zxid must show the latest change up to that zxid. A
+//! known to have lasted. A reply with a given zxid must show the latest change up to that zxid. A
 //! lost write, a write that took effect twice and a stale reply are contradictions to that.
 
 use alloc::collections::BTreeMap;
@@ -50,7 +50,7 @@ struct History {
     deleted: Option<(Index, Index)>,
     /// The number of writes that were sent.
     writes: u64,
-    /// Whether a client of an intervention changed the znode, so that it is not checked.
+    /// Whether a scripted or interactive client changed the znode, so that it is not checked.
     wild: bool,
 }
 

@@ -42,7 +42,7 @@ impl Demand {
             }
             NodeRequest::Sessionless { request, .. } => {
                 demand.add_request(request, view);
-                // The driver limits their rate.
+                // These do not count here, because the driver limits their rate.
                 demand.is_load = false;
             }
             NodeRequest::Read(batch) => {

@@ -99,8 +99,8 @@ impl Client {
         self.was_frozen = true;
     }
 
-    /// Lets a paused process go on, first with its intentions and then with what has arrived. The
-    /// opposite of `pause`.
+    /// Resumes a paused process: first it does what it was about to do, then it handles what has
+    /// arrived. The opposite of `pause`.
     pub(crate) fn resume(&mut self, context: &mut ClientContext<'_>) -> Verdict {
         let inbox = self.paused.take();
         for intent in core::mem::take(&mut self.intends) {

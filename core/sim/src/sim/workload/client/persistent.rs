@@ -1,5 +1,5 @@
-//! The book of a client's persistent watch. It checks that the watch notifies of each change once,
-//! in order, and before the client sees anything newer. What the client reads must follow from its
+//! Tracks a client's persistent watch. Checks that the watch notifies of each change once, in
+//! order, and before the client sees anything newer. What the client reads must follow from its
 //! earlier reads and the notifications since. After a reconnect the core's client registers the
 //! watch again with `setWatches`, and the server replays the missed changes; at times the client
 //! asks once more with `addWatch`.
@@ -82,7 +82,7 @@ struct Watch {
     /// The names below the queue, and when they last changed.
     names: Option<BTreeSet<String>>,
     listed: Option<Index>,
-    /// Between these two states `setWatches` reported no change of the znode itself.
+    /// A range of zxids in which `setWatches` reported no change to the watched znode itself.
     quiet: Option<(Index, Index)>,
     notified_itself: bool,
 }
@@ -563,8 +563,8 @@ fn wrong(event: &WatchEvent, what: &str) -> Verdict {
     broken(Property::PersistentWatches, text)
 }
 
-/// Whether the state of a znode is followed. Znodes that not every client may read are left out,
-/// and those that come and go without end.
+/// Whether the state of a znode is followed. Znodes that not every client may read are left out, as
+/// are short-lived ones, whose number is unbounded.
 fn is_followed(path: &str) -> bool {
     let endless = path.starts_with(EXPIRABLES) && path != EXPIRABLES || below_queue(path).is_some();
     is_open_to_all(path) && !endless

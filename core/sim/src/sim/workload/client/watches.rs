@@ -1,5 +1,5 @@
-//! The book of a client's one-shot watches. Each fires at most once, for a change after its
-//! registration, and before the client sees anything newer.
+//! Tracks a client's one-shot watches, and checks that each fires at most once, for a change after
+//! its registration, and before the client sees anything newer.
 
 use alloc::format;
 use alloc::string::String;
@@ -100,7 +100,7 @@ impl Watches {
             EventKind::NodeChildrenChanged => child,
             EventKind::NodeDeleted => data.or(child),
         };
-        // A watch whose read still waits for its reply is not in the book; the reply comes before
+        // A watch whose read still waits for its reply is not tracked yet; the reply comes before
         // the notification.
         let text = match watch {
             None if stays => return Ok(()),

@@ -1,4 +1,4 @@
-//! Episodes in which members leave, and changes of the members meet faults or each other.
+//! Episodes in which members leave, and membership changes overlap with faults or each other.
 
 use alloc::format;
 
@@ -12,7 +12,7 @@ use crate::sim::swarm::lifecycle::network::ends;
 use crate::sim::swarm::lifecycle::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
 
-/// Long enough for a change to take effect, and for a leader to miss a member that is down.
+/// Long enough for a change to take effect, and for a leader to notice that a member is down.
 const QUIET: Span = Span::from_ms(4_000);
 
 impl World {
@@ -124,7 +124,7 @@ impl World {
         self.pass(QUIET)?;
         self.demand_write("unforced changes of the members")?;
 
-        // The operator settles for whatever the cluster now aims at.
+        // The operator accepts the cluster's current target membership.
         let members = self.leader().ok_or(Over)?.machine().members();
         let wanted = members.wanted().members().iter();
         self.wanted = wanted.map(|member| (member.id, member.role)).collect();

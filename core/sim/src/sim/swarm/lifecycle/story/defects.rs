@@ -1,4 +1,4 @@
-//! Episodes in which a member gets proof that it is wrong, and must stop serving.
+//! Episodes in which a member detects that its state is defective, and must stop serving.
 
 use alloc::format;
 

@@ -46,7 +46,8 @@ impl World {
     }
 
     /// A single server grows into a cluster, and is then rolled back to when it was alone. It
-    /// elects itself, and may serve until it is told. From then on, no restart may let it.
+    /// elects itself, and may serve until a peer reports the rollback. After that it must never
+    /// serve, even after a restart.
     pub(super) fn put_back_sole_voter(&mut self) -> Flow {
         let id = self.leader().ok_or(Over)?.id();
         let record = self.server(id).record.clone();
@@ -62,7 +63,8 @@ impl World {
         self.kill(id);
         image.run_until(self.now, u64::MAX);
         let (fork, listed) = (Uid(self.rng.next_u64().into()), self.voters());
-        // Learners too: evidence from an address that it does not know must not mark it.
+        // Include the learners: evidence from an unknown address must not mark the server as an old
+        // copy.
         let members = Vec::from_iter(self.wanted.keys().copied());
         let server = self.server_mut(id);
         server.disk = image.member(id).ok_or(Over)?.disk.clone();
@@ -109,7 +111,7 @@ impl World {
             let server = self.server_mut(id);
             (server.cluster_id, server.memory) = (None, None);
         }
-        // A greeting that is still on its way would rightly keep the new cluster from forming, and
+        // A handshake that is still in flight would rightly keep the new cluster from forming, and
         // the distant learner's link is too slow for a voter.
         self.pass(Span::from_ms(500))?;
         self.network.delays.clear();
@@ -145,14 +147,14 @@ impl World {
     }
 }
 
-// Scripts drive nodes only. Handshakes and the mark belong to the lifecycle, which only a life
-// runs.
+// Scripts drive nodes only. Handshakes and the mark belong to the lifecycle, which only this
+// simulation runs.
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::config::Flaw;
 
-    /// The failure of a life that consists of this one episode.
+    /// Runs a lifecycle with only this episode, and returns its failure, if any.
     fn roll_back_sole_voter(seed: u64, flaw: Option<Flaw>) -> Option<&'static str> {
         let mut world = World::new(seed, flaw);
         world.auto_join = true;

@@ -1,4 +1,4 @@
-//! Short lives, which go straight to one episode.
+//! Short lifecycle runs, which go straight to one episode.
 
 use alloc::vec::Vec;
 
@@ -10,7 +10,7 @@ use crate::sim::swarm::lifecycle::network::ends;
 use crate::sim::swarm::lifecycle::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
 
-/// What a short life is about.
+/// The episode of a short lifecycle run.
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub enum Episode {

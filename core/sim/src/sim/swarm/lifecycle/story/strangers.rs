@@ -1,4 +1,5 @@
-//! Episodes in which a server must stay out: a stranger, or one that demands less of its clients.
+//! Episodes in which a server must not be admitted: an impostor, or one with weaker client
+//! authentication.
 
 use alloc::format;
 use alloc::vec::Vec;

@@ -11,7 +11,7 @@ const VALUE_BYTES: u64 = 1_000_000;
 
 impl Load {
     pub(super) fn oversized(&mut self, main: usize, at: NodeId) -> Flow {
-        // It follows the login without waiting for that.
+        // The request is pipelined after the login, without waiting for its reply.
         self.ask(main, [persistent("/a", VALUE_BYTES)])?;
 
         let stranger = self.open_without_login(at);

@@ -309,7 +309,7 @@ impl Course {
             (0..count).map(|_| None).collect();
         let mut strays: Vec<Request> = Vec::new();
         let mut calls = 0;
-        // Events without new calls, which come now and then.
+        // The remaining events of an occasional pause, during which no new call starts.
         let mut lull = 0_u64;
         while calls < CALLS || open.iter().any(Option::is_some) && rng.chance(950) {
             let last = course.moments[course.moments.len() - 1];
@@ -408,7 +408,7 @@ impl Course {
         }
     }
 
-    /// The calls of each client after an event, from its place on.
+    /// The calls of each client as known after an event, starting at its index in `from`.
     fn known(&self, event: usize, from: &[usize]) -> Vec<(ClientId, Call)> {
         let mut known = Vec::new();
         for (who, (made, from)) in self.clients.iter().zip(from).enumerate() {
@@ -427,7 +427,7 @@ fn asked(known: &[(ClientId, Call)]) -> Vec<Asked<'_>> {
     known.iter().map(|(client, call)| (*client, call)).collect()
 }
 
-/// Judges a course in windows and as a whole. Returns both judgements and the number of windows.
+/// Judges a history in windows and as a whole. Returns both judgements and the number of windows.
 fn both(rng: &mut Rng, course: &Course, force: bool) -> (Judgement, Judgement, u64) {
     let whole = vec![0; course.clients.len()];
     let mut from = whole.clone();
@@ -605,8 +605,8 @@ fn what_is_too_hard_is_left_out_alone_and_taken_up_again() {
     let at = |from, to, (request, result)| (from, to, request, result);
     hard.push(at(1, 2, made("/a", "0")));
     hard.push(at(1, 2, made("/b", "0")));
-    // These replies tell no version. Only all orders together show that two writes cannot both be
-    // the last.
+    // These replies contain no version. Only all orders together show that two writes cannot both
+    // be the last.
     for number in 1..=16 {
         hard.push((10, 20, blind_set("/a", number), Ok(Response::Checked)));
     }
@@ -632,7 +632,7 @@ fn what_is_too_hard_is_left_out_alone_and_taken_up_again() {
         judge.verdict(&asked(&stale)),
         Judgement::Broken { .. }
     ));
-    // After a quiet moment, the first read tells the state of /a.
+    // After a quiet moment, the first read reveals the state of /a.
     judge.close(&asked(&known), (Time(60), Time::NEVER));
     let after = |asks| judge.verdict(&asked(&calls(asks)));
     let good = || {
