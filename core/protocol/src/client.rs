@@ -85,7 +85,7 @@ enum Purpose {
     RearmPersistent,
     /// Adds a persistent watch that the server has dropped, or refused to restore.
     Resume,
-    /// Repeats an authentication.
+    /// Resends credentials on a new connection.
     Proof,
     /// An empty write, which lets the session drop the replies to a burst.
     Acknowledge,
@@ -98,7 +98,7 @@ struct Pending {
     tag: u64,
     purpose: Purpose,
     request: Request,
-    /// The number of a write.
+    /// The sequence number, if this is a write.
     number: Option<u64>,
     /// Whether the request was already sent on an earlier connection.
     again: bool,
@@ -112,7 +112,7 @@ struct Pending {
 struct Waiting {
     id: u64,
     request: Request,
-    /// The number of a write that was sent before.
+    /// The sequence number, if this is a write that was sent before.
     number: Option<u64>,
     /// Whether the request was sent before, and may have been executed.
     was_sent: bool,
@@ -127,7 +127,7 @@ pub struct Client {
     rng: Rng,
     /// The servers in the order in which they are tried.
     order: Vec<u32>,
-    /// The place in `order` of the server that is tried next.
+    /// The index in `order` of the next server to try.
     place: usize,
     /// Attempts to connect since the session was last attached.
     attempts: u32,
@@ -136,9 +136,9 @@ pub struct Client {
     /// input, so that a call made because of an unknown outcome is refused, and not sent in the
     /// next session.
     ended: Option<SessionId>,
-    /// The number of the last link.
+    /// The ID of the latest connection.
     link: u64,
-    /// The server at the other end of the last link.
+    /// The server of the latest connection.
     server: u32,
     session: SessionId,
     /// Whether the session is read-only, which only its present server knows.
@@ -157,7 +157,7 @@ pub struct Client {
     in_parts: bool,
     /// When watches were last restored.
     rearmed: Time,
-    /// The time of the last arrival.
+    /// When the client last received anything from a server.
     heard: Time,
     /// When the client sent its last ping, or a later request that has been answered.
     pinged: Time,
@@ -168,7 +168,7 @@ pub struct Client {
     pending: VecDeque<Pending>,
     waiting: VecDeque<Waiting>,
     throttled: Throttled,
-    /// The number of the last write.
+    /// The sequence number of the last write.
     last_number: u64,
     /// The session may drop the replies up to this number.
     acknowledged: u64,
@@ -258,8 +258,9 @@ impl Client {
         }
     }
 
-    /// When a holder must have stopped. Its session lasts at least a sixth of the timeout longer
-    /// than it is certain, of which this leaves a part for clock drift and scheduling.
+    /// The time by which the holder of a lock must have stopped working. The session outlasts
+    /// `certain_until` by at least a sixth of the timeout. This uses an eighth, and leaves the rest
+    /// as a margin for clock drift and scheduling.
     // See docs/design-rules.md#session-leases.
     #[must_use]
     pub fn stop_by(&self) -> Time {

@@ -9,17 +9,17 @@ extern crate alloc;
 // The layers, from the lowest up: a module imports only from layers above it in this list. The
 // exact rule is the table in `tests/repo/tidy/layers.rs`.
 
-// Small tools.
+// Basic utilities.
 pub mod base;
 
-// What clients ask and are answered, and the paths that they name.
+// Requests and replies, and the paths that they name.
 pub mod request;
 pub mod service;
 
-// Bytes of these.
+// Their binary encoding.
 pub mod wire;
 
-// A client without sockets, and recipes on it.
+// A client without sockets, and the recipes built on it.
 pub mod client;
 pub mod recipe;
 

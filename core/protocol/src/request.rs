@@ -450,7 +450,7 @@ pub struct Reply {
     pub result: Result<Response, Error>,
 }
 
-/// The paths at which a recursive watch hears of a znode: its own, and those of its ancestors.
+/// The paths whose recursive watches cover a znode: its own, and those of its ancestors.
 pub(crate) fn covering_paths(path: &str) -> impl Iterator<Item = &str> {
     let ancestors = path.rmatch_indices('/').map(|(end, _)| &path[..end.max(1)]);
     ancestors.chain((path != "/").then_some(path))

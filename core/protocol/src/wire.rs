@@ -1,4 +1,4 @@
-//! Bytes of client frames, and the list of all formats.
+//! The encoding of client frames, and the list of all formats.
 //!
 //! Every decoder is total: any input gives a value or an error, never a panic, and never an
 //! allocation larger than the input allows.

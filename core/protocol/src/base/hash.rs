@@ -3,7 +3,7 @@
 //!
 //! The hash finds replicas that differ. It does not resist an attacker who looks for collisions.
 //!
-//! Two cheaper mixers stand elsewhere. `raft::log` folds an entry into a rolling hash with one
+//! There are two cheaper mixers elsewhere. `raft::log` folds an entry into a rolling hash with one
 //! multiplication a word, and `sim::hash` does the same for the digest of a whole simulated
 //! cluster. Their values are part of recorded digests too, so that merging the three would make
 //! every recorded run diverge.
@@ -11,7 +11,7 @@
 const A: u64 = 0xA076_1D64_78BD_642F;
 const B: u64 = 0xE703_7ED1_A0B4_28DB;
 const C: u64 = 0x8EBC_6AF0_9C88_C6E3;
-/// The bytes that one step takes in.
+/// The bytes that one step consumes.
 const CHUNK: usize = 16;
 
 /// The hash of some bytes.
@@ -21,8 +21,8 @@ pub fn of_bytes(bytes: &[u8]) -> u64 {
     finish(begin(bytes.len()), bytes)
 }
 
-/// The hash of `one`, and that of `head` followed by `tail`. Each step of a hash waits for the
-/// previous one, so a processor does two hashes side by side in about the time of one.
+/// The hash of `one`, and that of `head` followed by `tail`. Each step of a hash depends on the
+/// previous one, so a processor can interleave two hashes in about the time of one.
 #[doc(hidden)]
 #[must_use]
 pub fn of_two(one: &[u8], [head, tail]: [&[u8]; 2]) -> [u64; 2] {
@@ -88,7 +88,7 @@ fn word(bytes: &[u8]) -> u64 {
     if let Some(&whole) = bytes.first_chunk::<8>() {
         return u64::from_le_bytes(whole);
     }
-    // Both halves may hold the bytes in the middle, at the same places.
+    // The two halves may overlap. The shared bytes land on the same bits, so OR is harmless.
     if let (Some(&low), Some(&high)) = (bytes.first_chunk(), bytes.last_chunk()) {
         let [low, high] = [low, high].map(|half| u64::from(u32::from_le_bytes(half)));
         return low | high << (8 * (bytes.len() - 4));

@@ -1,7 +1,7 @@
 //! Random numbers from a seed: integers only, and the same numbers on every target.
 //!
 //! A node draws its election timeouts from a generator; the simulator has one generator for each
-//! kind of chance.
+//! source of randomness.
 
 use serde::{Deserialize, Serialize};
 

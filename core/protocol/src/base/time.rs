@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// A point in time: microseconds since the Unix epoch.
 ///
-/// The clock reads the date once, at the start of the process, and then counts steadily. So one
-/// number serves as a date for znodes and as a timer that never jumps.
+/// The clock reads the date once, at the start of the process, and then advances monotonically. So
+/// one number serves as a date for znodes and as a timer that never jumps.
 // See docs/design-rules.md#clocks.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
@@ -34,7 +34,7 @@ impl Time {
         self.0 / 1_000
     }
 
-    /// The span since `earlier`; zero if `earlier` lies ahead.
+    /// The span since `earlier`; zero if `earlier` is in the future.
     #[must_use]
     #[inline]
     pub const fn since(self, earlier: Self) -> Span {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// Whether a character separates words. As in zkCli, only those of ASCII do.
+/// Whether a character separates words. As in zkCli, only ASCII whitespace does.
 const fn is_blank(letter: char) -> bool {
     matches!(letter, ' ' | '\t'..='\r')
 }
@@ -40,7 +40,8 @@ pub fn last_word(line: &str) -> (usize, String) {
     }
 }
 
-/// The word at the start of a text, and either the rest or the quote that is not closed.
+/// Parses the first word of a string. Also returns the rest, or the quote character if it is not
+/// closed.
 fn first_word(text: &str) -> (String, Result<&str, char>) {
     let mut word = String::new();
     let mut letters = text.chars();
@@ -67,7 +68,7 @@ fn first_word(text: &str) -> (String, Result<&str, char>) {
     }
 }
 
-/// Writes a word so that [`split`] gives it back.
+/// Quotes a word so that [`split`] returns it unchanged.
 #[must_use]
 pub fn quoted(word: &str) -> String {
     let is_special = |letter: char| is_blank(letter) || matches!(letter, '"' | '\'' | '\\');

@@ -1,5 +1,5 @@
-//! The calls: the client sends each under a tag, finds its reply again, and repeats or gives up the
-//! open requests of a broken connection.
+//! Sends each call with a tag, matches replies to calls, and resends or fails the in-flight
+//! requests of a broken connection.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -23,15 +23,15 @@ impl Client {
         self.call(now, id, request, true, out);
     }
 
-    /// Takes back a call that was never sent. If this returns true, the call gets no outcome.
+    /// Cancels a call that was never sent. If this returns true, the call gets no outcome.
     pub fn withdraw(&mut self, id: u64) -> bool {
         let mut waiting = self.waiting.iter();
         let position = waiting.position(|call| call.id == id && !call.was_sent);
         position.is_some_and(|position| self.waiting.remove(position).is_some())
     }
 
-    /// The last recipe has let go of a persistent watch. Unless the application uses that too,
-    /// returns the request that removes it, for [`Client::call_for_recipe`].
+    /// Call this when the last recipe has released a persistent watch. Unless the application uses
+    /// it too, returns the request that removes it, for [`Client::call_for_recipe`].
     pub fn release_watch(&mut self, path: String, mode: WatchMode) -> Option<Request> {
         for call in self.waiting.iter().filter(|call| !call.is_retried) {
             if matches!(&call.request, Request::AddWatch { path: other, .. } if *other == path) {
@@ -110,8 +110,8 @@ impl Client {
         ops.is_none_or(|ops| self.window.has_room_for(ops))
     }
 
-    /// Only a later write drops kept replies, so those to a burst would stay in the members' memory
-    /// for as long as the session only reads.
+    /// Acknowledges the replies to a burst of writes. Only a later write evicts cached replies, so
+    /// they would otherwise stay in the members' memory for as long as the session only reads.
     fn acknowledge_burst(&mut self, now: Time, out: &mut Vec<Output>) {
         let kept = self.last_number - self.acknowledged;
         if kept > ReplyCache::SMALL.replies.into()
@@ -177,7 +177,8 @@ impl Client {
         });
         let request = match number {
             Some(number) => {
-                // Numbers rise along `pending`, so all before its first one have been answered.
+                // Sequence numbers increase along `pending`, so all numbers below its first have
+                // been answered.
                 let first = self.pending.iter().find_map(|pending| pending.number);
                 self.acknowledged = first.map_or(0, |first| first - 1);
                 once(number, self.acknowledged, request)

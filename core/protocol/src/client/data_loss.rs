@@ -38,8 +38,9 @@ impl Client {
         )
     }
 
-    /// A probe must not delay a session that is still certain. It also takes a majority, so that
-    /// one server of another cluster cannot stop the client.
+    /// Whether to probe. A probe must not delay resuming a session that certainly still exists. A
+    /// majority of the servers must also be behind, so that one server of another cluster cannot
+    /// stop the client.
     pub(super) fn should_probe(&self, now: Time) -> bool {
         let behind = &self.data_loss.behind;
         self.config.detect_data_loss

@@ -1,7 +1,7 @@
 //! Long replies in parts. A WebSocket shows a message only when all of it has arrived, so a client
 //! could not tell a long reply on a slow link from a silent server.
 //!
-//! Each part is a message of its own, and starts with a mark in place of the format version.
+//! Each part is a message of its own, and starts with a marker byte instead of the format version.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -14,10 +14,10 @@ use crate::wire::client::{ServerFrame, decode_server};
 pub const PART_BYTES: usize = 32 << 10;
 const MORE: u8 = 254;
 const LAST: u8 = 255;
-/// A part that only shows that a reply is still to come.
+/// An empty part, which only signals that a reply is still coming.
 pub const EMPTY_PART: [u8; 1] = [MORE];
 
-/// The mark and the bytes of each part of a reply that has this length.
+/// The marker and the byte range of each part of a reply of this length.
 pub fn split(length: usize) -> impl DoubleEndedIterator<Item = (u8, Range<usize>)> {
     (0..length).step_by(PART_BYTES).map(move |start| {
         let end = length.min(start + PART_BYTES);

@@ -1,5 +1,5 @@
 //! A client's persistent watches. They outlive connections and sessions, and end only when the
-//! application and the recipes that share them have let go.
+//! application and the recipes that share them have released them.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -37,7 +37,7 @@ pub(super) struct PersistentWatches {
     last: Index,
     /// All events with that zxid that were reported.
     reported: Vec<(EventKind, String)>,
-    /// Those of them that the server will repeat, because the watches are being restored.
+    /// The reported events that the server will replay, because the watches are being restored.
     repeats: Vec<(EventKind, String)>,
 }
 
@@ -46,7 +46,8 @@ impl PersistentWatches {
         &mut self.by_mode[mode as usize]
     }
 
-    /// A request is sent. A watch counts from here on, because an event may precede the reply.
+    /// Records a request that is being sent. A watch counts as registered from now on, because an
+    /// event may precede the reply.
     pub(super) fn sent(&mut self, request: &Request, is_for_recipe: bool) {
         if let Request::AddWatch { path, mode, .. } = request {
             let watch = self.of(*mode).entry(path.clone()).or_default();
@@ -55,7 +56,8 @@ impl PersistentWatches {
         }
     }
 
-    /// The application makes a call. If it removes a watch that recipes share, they get it back.
+    /// Records a call of the application. If it removes a watch that recipes share, the watch is
+    /// marked to be added again for them.
     pub(super) fn called(&mut self, request: &Request) {
         let Request::RemoveWatches { path, kind } = request else {
             return;
@@ -98,7 +100,8 @@ impl PersistentWatches {
         }
     }
 
-    /// The last recipe has let go of a watch. Returns whether the application does not use it.
+    /// Releases a watch on behalf of its last recipe. Returns true if the application does not use
+    /// it either.
     pub(super) fn release(&mut self, path: &str, mode: WatchMode) -> bool {
         match self.of(mode).get_mut(path) {
             Some(watch) if watch.is_for_application => {

@@ -1,5 +1,4 @@
-//! The search for a server, and the life of the session: connections and their ends, pings and
-//! timeouts.
+//! Finds a server and keeps the session alive: connects, disconnects, pings and timeouts.
 
 use alloc::vec::Vec;
 
@@ -44,7 +43,7 @@ impl Client {
     }
 
     /// The time at which the client leaves a silent server: after half the session timeout, so that
-    /// it can find another server before it becomes unsure.
+    /// it can find another server before it must report `Suspended`.
     pub(super) fn gives_up(&self) -> Time {
         let silence_limit = match self.state {
             State::Attached => Span(self.timeout.0 / 2),
@@ -208,7 +207,8 @@ impl Client {
         };
         self.sure_until = self.sure_until.max(sent + trusted);
         self.pinged = self.pinged.max(sent);
-        // A reply that took longer than its proof lasts must not resume a lock, however briefly.
+        // If the reply took so long that its proof has already expired, it must not resume a lock,
+        // even briefly.
         let is_stale = self.sure_until <= now;
         if !is_stale && core::mem::take(&mut self.is_unsure) {
             let session = self.session;

@@ -12,7 +12,7 @@ use crate::base::time::Time;
 use crate::request::{Reply, Request, Response};
 
 /// The tag of the pings that a server may answer before earlier requests. A ping that the
-/// application calls has an ordinary tag, so it keeps its place.
+/// application calls has an ordinary tag, so it stays in order.
 pub const EARLY_PING: u64 = 0;
 
 /// Sends a ping now, if the session is attached.
@@ -35,7 +35,8 @@ impl Client {
     /// Takes the request that this reply answers, unless the reply is out of order.
     pub(super) fn take_answered(&mut self, tag: u64, reply: &Reply) -> Option<Pending> {
         if tag == EARLY_PING && reply.result == Ok(Response::Pong) {
-            // These pings stay in order among themselves, and the oldest proves the least.
+            // Early pings share one tag, so match the oldest. That gives the shortest, and
+            // therefore safe, proof that the session exists.
             let index = self.pending.iter().position(|sent| sent.tag == tag)?;
             return self.pending.remove(index);
         }

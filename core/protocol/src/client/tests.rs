@@ -66,7 +66,7 @@ impl Bench {
         self.input(Input::Call { id, request });
     }
 
-    /// Takes the requests that the client has sent since the last look.
+    /// Takes the requests that the client has sent since the last call.
     fn sent(&mut self) -> Vec<(u64, Request)> {
         let take = |output: &Output| match output {
             Output::Send { tag, request, .. } => Some((*tag, request.clone())),

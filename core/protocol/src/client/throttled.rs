@@ -9,7 +9,7 @@ use crate::base::time::{Span, Time};
 use crate::request::{Error, Op, Reply, Request};
 
 const FIRST_PAUSE: Span = Span::from_ms(50);
-/// A server's rate limit saves up a second of requests, so a longer pause would gain nothing.
+/// A server's rate limit allows a burst of one second, so a longer pause would gain nothing.
 const LONGEST_PAUSE: Span = Span::from_ms(1_000);
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -35,7 +35,7 @@ impl Pending {
     pub(super) fn is_repeated_after(&self, reply: &Reply) -> bool {
         let is_deletion = matches!(self.request, Request::Write(Op::Delete { .. }));
         let is_repeatable = match reply.result {
-            // A resent write may have run the first time.
+            // A resent write may already have been executed on its first attempt.
             Err(Error::ThrottledOp) => !self.again || self.number.is_none() || is_deletion,
             // A later write has overtaken it, and the reply that refused it was lost.
             Err(Error::OutcomeUnknown) => is_deletion,

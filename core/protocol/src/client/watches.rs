@@ -1,5 +1,5 @@
-//! The one-shot watches of a session, with what their reads returned. So the client can register
-//! them again on a new connection, and find the changes that they have missed.
+//! The one-shot watches of a session, each with what its read returned. That lets the client
+//! register them again on a new connection, and detect the changes that they have missed.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

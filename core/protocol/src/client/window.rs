@@ -4,8 +4,9 @@
 use crate::request::reply_cache::most_reply_bytes;
 use crate::request::{Op, ReplyCache};
 
-/// Beyond this much data, no more writes are in flight than every cluster allows. On a slow link,
-/// a longer backlog would delay the replies that prove the session to be alive.
+/// Above this many bytes in flight, the client uses only the small reply cache that every cluster
+/// has. On a slow link, a longer backlog would delay the replies that prove the session to be
+/// alive.
 const BURST_BYTES: usize = 256 << 10;
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -176,7 +176,7 @@ enum State {
     Stopped,
 }
 
-/// What the watch on `ready` has reported since the party began to look.
+/// What the watch on `ready` has reported since the party set it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Ready {
     /// Nothing.
@@ -268,8 +268,8 @@ impl DoubleBarrier {
         matches!(self.ready, Ready::Created(first) if first != Index(0) && first < zxid)
     }
 
-    /// A kazoo party that has already deleted `ready` would take a new one for a party, and wait
-    /// for it to leave.
+    /// Deletes a `ready` that this party created a second time. A kazoo party that has already
+    /// deleted the first would mistake it for a party, and wait for it to leave.
     fn retract_ready(&mut self, out: &mut Out<DoubleBarrierEvent>) {
         out.ask(delete(self.ready_path()));
         self.state = State::Retracting;
@@ -445,7 +445,7 @@ impl Steps for DoubleBarrier {
             (_, Answer::No(error)) => {
                 self.end(State::Outside, DoubleBarrierEvent::Failed(error), out)
             }
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             (state, _) => self.state = state,
         }
     }

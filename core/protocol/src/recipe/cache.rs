@@ -81,7 +81,7 @@ enum Step {
 enum State {
     Idle,
     AddingWatch,
-    /// So many steps at the front of the round are in flight.
+    /// This many steps at the front of the round are in flight.
     Reading(usize),
     Waiting,
     /// The session is ending. The recipe continues in the next one.
@@ -218,7 +218,7 @@ impl Cache {
         }
     }
 
-    /// Takes in the results of the steps at the front of the round.
+    /// Processes the results of the steps at the front of the round.
     fn received(&mut self, results: &[Result<Response, Error>], out: &mut Out<CacheEvent>) {
         let mut bytes = 1;
         for result in results {
@@ -247,7 +247,8 @@ impl Cache {
 
     fn store(&mut self, path: String, step: Step, znode: Znode, out: &mut Out<CacheEvent>) {
         let is_root = path == self.root;
-        // A parent that is missing has been created since it was read, and lists its children.
+        // If the parent is not cached, it was created after it was last read. Its own read will
+        // list this child.
         if !is_root && !self.znodes.contains_key(path::parent(&path)) {
             return;
         }

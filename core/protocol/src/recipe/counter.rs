@@ -53,7 +53,7 @@ enum State {
     Idle,
     Reading,
     Ensuring(Ensure),
-    /// This number is being written in place of the data with this version.
+    /// This value is being written, with a compare-and-set on this version.
     Setting(i64, i32),
     /// The reply to that write was lost, and the znode is being read again.
     Checking(i32),
@@ -69,11 +69,12 @@ enum State {
 pub struct Counter {
     path: String,
     additions: VecDeque<i64>,
-    /// It only makes the order fair. The znode's version keeps the sum right.
+    /// The lock only provides fairness. The znode's version keeps the sum correct.
     turn: Lock,
     /// Whether the current addition has asked for the lock.
     has_queued: bool,
-    /// Whether the client may delete children, once known. Otherwise its turn would never end.
+    /// Whether the client may delete children, once known. If it may not, it could never release
+    /// the lock.
     may_leave: Option<bool>,
     state: State,
 }
@@ -258,7 +259,7 @@ impl Steps for Counter {
             }
             (State::Checking(_), _) => self.end(CounterEvent::Unknown, out),
             (_, Answer::No(error)) => self.end(CounterEvent::Failed(error), out),
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             (state, _) => self.state = state,
         }
     }

@@ -60,7 +60,7 @@ pub enum Verdict {
     SetAside,
 }
 
-/// News for one worker. Its last event is `Done`, `Lost` or `Failed`.
+/// An event for one worker. Its last event is `Done`, `Lost` or `Failed`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum JobEvent {
     /// The worker has claimed an entry.
@@ -109,16 +109,16 @@ pub struct Dispatcher {
     entries: String,
     taken: String,
     unique: u128,
-    /// Unknown until the first connection that the dispatcher hears of.
+    /// Unknown until the dispatcher sees its first `Connected` event.
     session: Option<SessionId>,
     is_watching: bool,
     listing: Option<Listing>,
     workers: Workers,
     /// The paths of receipts that may have outlived their claims. The last one is deleted next.
     leftovers: Vec<String>,
-    /// Whether a claim has found no room, so that each further one waits for another to end.
+    /// Whether a claim has exceeded a quota, so that each further claim waits for another to end.
     is_over_quota: bool,
-    /// How many claims have ended whose room has not been asked for.
+    /// How many claims have ended and freed quota that no new claim has tried to use yet.
     freed: usize,
     /// How many more requests serve a single worker, because a batch was refused as a whole.
     singles: usize,
@@ -186,7 +186,7 @@ impl Dispatcher {
     }
 
     /// Lists the head of the queue again, because watches leave out znodes that an ACL hides. Also
-    /// looks for room again, because an operator may have made some.
+    /// retries claims that exceeded a quota, because an operator may have freed space.
     pub fn refresh(&mut self) {
         (self.listing, self.is_over_quota) = (None, false);
     }
@@ -260,7 +260,7 @@ impl Dispatcher {
             if let Some(path) = self.receipt_of(worker) {
                 add(Op::delete(path, -1));
             }
-            // The entry goes first, or it would look unclaimed to others until its own event.
+            // Delete the entry before its claim, or others would briefly see it as unclaimed.
             if verdict != Verdict::GiveBack {
                 // A move must not discard an edit of the entry.
                 let is_moved = verdict == Verdict::SetAside;
@@ -289,7 +289,7 @@ impl Dispatcher {
         Some((delete(self.leftovers.last()?.clone()), Step::Discarding))
     }
 
-    /// Parts a worker from its entry. A receipt that may have outlived the claim is deleted.
+    /// Detaches a worker from its entry. A receipt that may have outlived the claim is deleted.
     fn unassign(&mut self, id: u64) {
         if let Some(path) = self
             .workers

@@ -18,7 +18,7 @@ pub(crate) struct Ensure {
 
 /// The progress after an outcome.
 pub(crate) enum Ensured {
-    /// The next request is sent; its outcome belongs to this value.
+    /// The next request was sent. Pass its outcome to this value.
     Going(Ensure),
     Done,
     Failed(Error),
@@ -27,8 +27,8 @@ pub(crate) enum Ensured {
 }
 
 impl Ensure {
-    /// Starts with the next outcome. The caller has sent another request, which must be answered
-    /// first.
+    /// Creates it without sending a request. The caller has another request in flight, whose
+    /// outcome triggers the first one.
     pub(crate) fn new(path: &str) -> Self {
         Self {
             parents: Parents::before(path),

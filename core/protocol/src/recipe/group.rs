@@ -65,7 +65,8 @@ pub struct Member {
     unique: u128,
     session: SessionId,
     wanted: bool,
-    /// Whether a program relies on its membership already, so that it must not give up.
+    /// Whether it was a member before. The application then relies on its membership, so it must
+    /// keep retrying.
     is_rejoining: bool,
     state: Joining,
 }
@@ -249,7 +250,7 @@ impl Steps for Member {
             }
             (Joining::Leaving, Answer::Unknown) => self.delete(out),
             (_, Answer::No(error)) => self.end(MemberEvent::Failed(error), out),
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             (state, _) => self.state = state,
         }
     }

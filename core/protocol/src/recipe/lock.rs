@@ -32,13 +32,14 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
-/// The mark of the contenders of other libraries: Go's `zk` and Curator name their znodes
+/// The marker in the names of other libraries' contenders: Go's `zk` and Curator name their znodes
 /// `_c_ID-lock-NUMBER`. Go's waits for lower numbers of all kinds. Curator's waits only for its own
 /// kind, whatever name another contender has, so it does not wait for this one.
 const FOREIGN: &str = "-lock-";
 /// What precedes the limit in the name of a semaphore's contender.
 const LIMIT: &str = "__limit";
-/// The mark of clients that wait for their turn at a counter. They ignore a lock on the same path.
+/// The name marker of clients that wait for their turn at a counter. They ignore a lock on the same
+/// path.
 const TURN: &str = "__turn__";
 /// The highest limit. A contender that waits watches as many znodes as its limit.
 pub const MOST_HOLDERS: u32 = 1_000;
@@ -67,7 +68,7 @@ impl Kind {
         }
     }
 
-    /// The marks of the contenders that this kind waits for if their number is lower.
+    /// The name markers of the contenders that block this kind if their sequence number is lower.
     const fn yields_to(self) -> &'static [&'static str] {
         match self {
             Self::Exclusive | Self::Write => &["__lock__", FOREIGN, "__rlock__"],
@@ -118,7 +119,8 @@ enum State {
     Examining(Vec<String>),
     /// The contenders are being listed to find the nearest lower number.
     Listing(OwnZnode),
-    /// The contenders at these paths are in the way, and the last is being looked for and watched.
+    /// The contenders at these paths block this one. The last of them is being read, to set a
+    /// watch.
     Looking(OwnZnode, Vec<String>),
     Waiting(OwnZnode),
     Held(OwnZnode),
@@ -136,7 +138,7 @@ pub struct Lock {
     unique: u128,
     limit: u32,
     is_turn: bool,
-    /// The paths of the contenders in the way that it watches.
+    /// The paths of the blocking contenders that it watches.
     watched: BTreeSet<String>,
     /// Whether one of those has changed since the last list.
     is_stale: bool,
@@ -334,7 +336,7 @@ impl Lock {
         out.emit(event);
     }
 
-    /// Acquires the lock, or watches the contenders that are in the way.
+    /// Acquires the lock, or watches the contenders that block it.
     fn listed(&mut self, place: OwnZnode, names: &[String], out: &mut Out<LockEvent>) {
         if !self.wanted {
             return self.delete(place.name, out);
@@ -483,14 +485,14 @@ impl Steps for Lock {
                 self.search(out);
             }
             (_, Answer::No(error)) => self.end(LockEvent::Failed(error), out),
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             (state, _) => self.state = state,
         }
     }
 
     fn fired(&mut self, event: &WatchEvent, out: &mut Out<LockEvent>) {
         if event.kind != EventKind::NodeChildrenChanged && self.watched.remove(&event.path) {
-            // The reply to a list in flight shows this change already.
+            // The reply to a listing in flight will already include this change.
             self.is_stale = !matches!(self.state, State::Listing(_));
             if let State::Waiting(place) = &self.state {
                 self.list(place.clone(), out);
@@ -525,8 +527,8 @@ impl Steps for Lock {
     }
 }
 
-/// The fewest of its nearest predecessors that keep the contender with the number `own` from
-/// holding the lock, nearest first. It cannot hold the lock before one of them has left.
+/// The smallest set of nearest predecessors that blocks the contender with the sequence number
+/// `own`, nearest first. It cannot get the lock until one of them has left.
 fn blockers<'a>(names: &'a [String], own: i32, marks: &[&str], mut limit: u32) -> Vec<&'a String> {
     let before = names.iter().filter_map(|name| {
         let number = number(name, marks)?;
@@ -595,8 +597,8 @@ fn number(name: &str, marks: &[&str]) -> Option<i32> {
     (10 <= digits.len()).then(|| digits.parse().ok()).flatten()
 }
 
-/// Whether one sequence number was given before another. The parent's counter goes from 2147483647
-/// to -2147483648, so the numbers are compared by their distance.
+/// Whether one sequence number was assigned before another. The parent's counter goes from
+/// 2147483647 to -2147483648, so the numbers are compared by their distance.
 const fn precedes(one: i32, other: i32) -> bool {
     0 < other.wrapping_sub(one)
 }

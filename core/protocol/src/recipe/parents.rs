@@ -9,7 +9,7 @@ use crate::request::Error;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Parents {
     path: String,
-    /// Length of the part of the path that exists or is being created.
+    /// The length of the path's prefix that exists or is being created.
     made: usize,
     /// Whether the previous ancestor was refused, so that it may be missing.
     was_refused: bool,
@@ -24,7 +24,7 @@ impl Parents {
         parents
     }
 
-    /// Starts one step earlier than [`Parents::new`].
+    /// Like [`Parents::new`], but positioned before the topmost ancestor, so advance it first.
     pub(super) fn before(path: &str) -> Self {
         Self {
             path: path.into(),
@@ -39,7 +39,7 @@ impl Parents {
         self.path.get(..self.made).unwrap_or_default()
     }
 
-    /// Takes the error of that creation, if any. Returns whether the whole path exists.
+    /// Handles the result of creating the current path. Returns whether the whole path exists.
     ///
     /// # Errors
     /// If a missing znode cannot be created.

@@ -31,7 +31,8 @@ const BATCH: usize = 256;
 /// The limit on the bytes of a producer's first transaction, and of any.
 const FIRST_BATCH_BYTES: usize = 16 << 10;
 const BATCH_BYTES: usize = 512 << 10;
-/// About what the creation of an entry needs besides its parent's path and its value.
+/// The approximate bytes that an entry's create needs in addition to its parent's path and its
+/// value.
 const ENTRY_BYTES: usize = 64;
 
 /// The lowest priority. The highest is 0, and kazoo's default is 100.
@@ -65,7 +66,7 @@ pub struct Producer {
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Putting {
     Idle,
-    /// So many values are being stored, in about so many bytes.
+    /// A batch of values is being stored. Has their count and their approximate size.
     Creating {
         count: usize,
         bytes: usize,
@@ -250,7 +251,7 @@ impl Steps for Producer {
                 Ensured::Stopped => {}
             },
             Putting::Creating { count, bytes } => self.created(count, bytes, answer(outcome), out),
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             state => self.state = state,
         }
     }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::request::{Request, WatchMode, covering_paths};
 
-/// Stands for all paths.
+/// A wildcard that matches all paths.
 const ANY: &str = "";
 
 /// The IDs of a client's recipes, by their [watched paths](super::Recipe::watched_paths).

@@ -349,7 +349,7 @@ kinds! {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RecipeSet {
     recipes: Vec<One>,
-    /// The place in `recipes` that each open call belongs to.
+    /// For each call in flight, the index of its recipe in `recipes`.
     callers: LiteMap<u64, usize>,
 }
 
@@ -525,7 +525,7 @@ impl RecipeSet {
         })
     }
 
-    /// The recipe of this type at an address, and its place.
+    /// The recipe of this type at an address, and its index.
     fn find<R: Runnable>(&mut self, (path, kind): Address<'_>) -> Option<(usize, &mut R)> {
         let all = self.recipes.iter_mut().enumerate();
         let mut there = all.filter(|(_, one)| one.path == path && one.kind == kind);

@@ -182,7 +182,7 @@ impl Steps for Reader {
                 Looked::Failed(error) => self.end(error, out),
                 Looked::Stopped => {}
             },
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             state => self.state = state,
         }
     }
@@ -241,12 +241,12 @@ enum Writing {
     /// The root's marker is being read. Holds the version that an update without a reply was to
     /// replace, if any.
     Checking(Option<i32>),
-    /// The keys are being read. The marker belongs to the update with this zxid.
+    /// The keys are being read. Holds the zxid of the update that wrote the root's marker.
     Looking(Index),
     Ensuring(Ensure),
     /// Direct edits are being counted as an update.
     Counting,
-    /// The update is being written in place of this version.
+    /// The update is being written, with a compare-and-set on this version.
     Setting(i32),
     /// The session is ending. Holds the version that an update without a reply was to replace, if
     /// any.
@@ -313,7 +313,7 @@ impl Writer {
 
     fn end(&mut self, written: Written, out: &mut Out<Written>) {
         self.updates.pop_front();
-        // The next update has another mark.
+        // The next update gets a different marker.
         self.unique = self.unique.wrapping_add(1);
         out.emit(written);
         self.begin(out);
@@ -323,7 +323,7 @@ impl Writer {
         format!("{:032x}", self.unique).into()
     }
 
-    /// Makes the first update, given the present settings.
+    /// Sends the first pending update, given the current settings.
     fn known(&mut self, settings: &Settings, out: &mut Out<Written>) {
         let Some(update) = self.updates.front() else {
             return self.begin(out);
@@ -380,7 +380,8 @@ impl Writer {
         if mark == self.mark() {
             return self.end(Written::Done { version }, out);
         }
-        // With the next version, the marker shows that another update has replaced `before`.
+        // If the version advanced by one, the marker shows that another update won. If it advanced
+        // further, ours may have been applied and then overwritten.
         if before.is_some_and(|before| version > before.wrapping_add(1)) {
             return self.end(Written::Unknown, out);
         }
@@ -477,7 +478,7 @@ impl Steps for Writer {
             (Writing::Setting(before), Answer::Unknown) => self.check(Some(before), out),
             (_, Answer::Not) => {}
             (_, Answer::No(error)) => self.end(Written::Failed(error), out),
-            // A reply that fits no open request changes nothing.
+            // Ignore a reply that does not match the current state.
             (state, _) => self.state = state,
         }
     }

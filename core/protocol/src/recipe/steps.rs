@@ -81,7 +81,7 @@ pub trait Recipe {
         None
     }
 
-    /// The path of the znode that stands for what the recipe holds. Its driver watches that znode.
+    /// The path of the znode that represents what the recipe holds. Its driver watches that znode.
     fn held_znode(&self) -> Option<String> {
         None
     }

@@ -107,7 +107,8 @@ impl Steps for Subscription {
                     && covering_paths(&event.path).any(|path| path == self.path)
             }
         };
-        // Before an overflow, the server guesses some events, which may have been reported already.
+        // Before an overflow, the server infers some events from Stats, which may have been
+        // reported already.
         if is_covered && self.state == State::Watching && event.zxid != Index(0) {
             out.emit(SubscriptionEvent::Changed(event.clone()));
         }

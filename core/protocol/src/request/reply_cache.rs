@@ -27,7 +27,7 @@ impl ReplyCache {
         bytes: 192 << 10,
     };
 
-    /// Whether it has room for so many replies of this total size.
+    /// Whether it has room for this many replies of this total size.
     #[must_use]
     pub const fn holds(self, replies: usize, bytes: u64) -> bool {
         replies <= self.replies as usize && bytes <= self.bytes

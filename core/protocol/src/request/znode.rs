@@ -106,7 +106,7 @@ impl Acl {
     }
 
     /// Returns the list that asks the server for the parent's ACL, plus all permissions for the
-    /// creator. A server of 0.1.6 takes it for the open ACL.
+    /// creator. A server of 0.1.6 treats it as the open ACL.
     #[must_use]
     pub fn inherited() -> Vec<Self> {
         alloc::vec![Self::open(), Self::open()]

@@ -29,7 +29,7 @@ pub enum InvalidPath {
     Character {
         /// The character.
         character: char,
-        /// Its place in the path, from 1.
+        /// Its position in the path, starting at 1.
         place: usize,
     },
 }
@@ -87,11 +87,10 @@ pub fn check(path: &str) -> Result<(), InvalidPath> {
     }
 }
 
-/// Whether this is one of the usual paths, which need no closer look: printable ASCII, and no
-/// element begins with a dot.
+/// A fast check for typical valid paths: printable ASCII, and no element starts with a dot.
 #[inline]
 fn is_plain(path: &str) -> bool {
-    // Without an early end, so that the processor looks at many bytes at once.
+    // No early exit, so that the loops can be vectorised.
     let bytes = path.as_bytes();
     let printable = |all, byte: &u8| all & matches!(byte, b' '..=b'~');
     let apart = |all, pair: &[u8]| all & !(pair[0] == b'/' && matches!(pair[1], b'/' | b'.'));
@@ -154,7 +153,7 @@ pub fn name(path: &str) -> &str {
     path.rsplit_once('/').map_or(path, |(_, name)| name)
 }
 
-/// The beginning that the paths of all children share.
+/// The prefix that the paths of all children share.
 #[must_use]
 pub fn prefix(path: &str) -> Cow<'_, str> {
     if path == "/" {

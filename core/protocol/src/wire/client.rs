@@ -19,7 +19,7 @@ use crate::request::{
 /// A request from client to server.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ClientFrame {
-    /// The client's number for the request, which the reply repeats.
+    /// The client's ID for the request, which the reply echoes.
     pub id: u64,
     /// The request.
     pub request: Request,
@@ -30,7 +30,7 @@ pub struct ClientFrame {
 pub enum ServerFrame {
     /// The reply to a request.
     Reply {
-        /// The client's number for the request.
+        /// The client's ID for the request.
         id: u64,
         /// The reply.
         reply: Reply,
@@ -90,7 +90,7 @@ pub fn decode_server(bytes: &[u8]) -> Result<ServerFrame, WireError> {
     })
 }
 
-/// `ServerFrame` for reading. The results of a multi cannot hold another multi, so that no bytes
+/// `ServerFrame` for decoding. The results of a multi cannot contain another multi, so no input can
 /// make the decoder recurse.
 ///
 /// `Response::Multi` itself is recursive, and programs match that variant. So the type stays as it

@@ -18,7 +18,7 @@ pub fn encode<T: Serialize>(format: Format, value: &T, out: &mut Vec<u8>) {
 #[inline]
 pub fn append(value: &impl Serialize, out: &mut impl BufMut) {
     let end = postcard::serialize_with_flavor(value, Append(out));
-    // Fails only if a value refuses to be serialised or a sequence hides its length; ours do
+    // Fails only if a value refuses to be serialised or a sequence has no known length; ours do
     // neither.
     debug_assert!(end.is_ok());
 }
@@ -43,7 +43,7 @@ pub fn decoded<'a, T: Deserialize<'a>>(format: Format, bytes: &'a [u8]) -> Resul
     }
 }
 
-/// What follows the version, if this program reads that version.
+/// The bytes after the version, if this build supports that version.
 #[inline]
 pub fn body(format: Format, bytes: &[u8]) -> Result<&[u8], WireError> {
     let (&version, body) = bytes.split_first().ok_or(WireError::Empty)?;

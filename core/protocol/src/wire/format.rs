@@ -4,13 +4,13 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt;
 
-/// A kind of bytes with a version of its own.
+/// A binary format with its own version number.
 ///
 /// The types behind a version are frozen.
 // See docs/design-rules.md#format-versions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Format {
-    /// What error texts call the bytes, for example "trace".
+    /// The format's name in error messages, for example "trace".
     pub name: &'static str,
     /// The version that is written, and the newest one that is read.
     pub version: u8,
@@ -34,8 +34,7 @@ pub const DIRECTIVE: Format = Format {
     ..COMMAND
 };
 
-/// What the log holds beside commands: entries, votes, configurations and descriptions of
-/// snapshots.
+/// The rest of the log: entries, votes, configurations and snapshot metadata.
 pub const LOG: Format = Format {
     name: "log record",
     version: 1,
@@ -60,7 +59,7 @@ pub const CLIENT: Format = Format {
     version: 1,
 };
 
-/// Interventions of a simulated run, where a script has no words for one.
+/// Interventions of a simulated run that have no script syntax.
 pub const INTERVENTION: Format = Format {
     name: "intervention",
     version: 1,
@@ -81,7 +80,7 @@ pub const TRACE: Format = Format {
 };
 
 impl Format {
-    /// A sentence that says what is wrong with bytes of this format.
+    /// An error message that says what is wrong with bytes of this format.
     #[must_use]
     pub fn describe(&self, error: WireError) -> String {
         let Self { name, version } = self;

@@ -43,7 +43,7 @@ impl Dispatcher {
             return Some((request, Step::ListingClaims));
         };
         if self.is_over_quota {
-            // Without any claim to wait for, one worker finds out whether there is room.
+            // If there is no claim whose end would free quota, let one worker try anyway.
             self.freed = self.freed.max(usize::from(!listing.has_claims()));
             ids.truncate(self.freed);
         }
@@ -105,7 +105,7 @@ impl Dispatcher {
         match answer {
             Answer::Yes(Response::Multi(results)) => match first_failure(results) {
                 Some((CHECK, Error::NoNode) | (CREATE, Error::NodeExists)) => {}
-                // A queue needs no permission to write.
+                // Using a queue must not require the permission to write, so stop marking claims.
                 Some((MARK, Error::NoAuth)) if claims.is_marked => self.marks_claims = false,
                 // The listing is wrong about the receipts.
                 Some((RECEIPTS.., Error::NoNode | Error::NodeExists)) => self.listing = None,
@@ -145,7 +145,7 @@ impl Dispatcher {
             }
             self.unclaim(*id, out);
         }
-        // Room may have been freed already, or will be when another claim ends.
+        // Quota may have been freed already, or will be when another claim ends.
         let may_get_room = self.freed > 0 || self.listing.as_ref().is_none_or(Listing::has_claims);
         match (claims.refusal, names.first()) {
             (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.is_over_quota = true,
@@ -153,8 +153,8 @@ impl Dispatcher {
                 self.batch_refused(claims.ids, error, join(&self.entries, name), out);
             }
             (Some((_, error)), _) => self.batch_refused(claims.ids, error, self.taken.clone(), out),
-            // Another client was faster. Its events come before these replies, so a listing that
-            // does not know yet may be wrong.
+            // Another client claimed the entry first. Events arrive before these replies, so a
+            // listing that does not show that claim may be out of date.
             (None, _) => {
                 self.listing
                     .take_if(|listing| names.iter().any(|name| listing.is_free(name)));

@@ -21,8 +21,8 @@ pub(super) struct Listing {
     free: BTreeSet<String>,
     /// Entries after this name are unknown. `None` if the listing is complete.
     horizon: Option<String>,
-    /// A negative sequence number, if there are any. Servers list names as text, which then is not
-    /// their order, so the listing must be complete.
+    /// A negative sequence number, if the counter has wrapped. Servers sort names as strings, which
+    /// then differs from the queue's order, so the listing must be complete.
     wrapped: Option<i32>,
 }
 

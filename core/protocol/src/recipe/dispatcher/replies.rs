@@ -128,7 +128,8 @@ impl Dispatcher {
                 (worker.token, worker.claim_version) = (stat.czxid, stat.version);
                 stat.czxid
             }
-            // Its own ACL hides the claim that it has just made, which must not block the entry.
+            // The ACL keeps the worker from reading the claim that it has just made. That claim
+            // must not block the entry.
             Err(Error::NoAuth) if worker.job.is_none() && !worker.is_in_doubt => {
                 worker.is_verified = true;
                 return self.fail(&[id], Error::NoAuth, join(&self.taken, &name), out);
@@ -154,7 +155,7 @@ impl Dispatcher {
                 if let Some(job) = &mut worker.job {
                     *job = data.clone().unwrap_or_default();
                 }
-                // An entry that is younger than the claim only has the same name.
+                // An entry created after the claim is a different entry with the same name.
                 stat.czxid > token
             }
             other => *other == Err(Error::NoNode),

@@ -53,7 +53,7 @@ enum State {
     Listing,
     Marking,
     Ensuring(Ensure, String),
-    /// So many of the next entries are being read, or moved.
+    /// This many of the next entries are being read, or moved.
     Reading(usize),
     Moving(usize),
 }
@@ -125,7 +125,7 @@ impl Retry {
         self.proceed(out);
     }
 
-    /// The path of the entry that has so many others before it.
+    /// The path of the remaining entry at this position, where 0 is the next one.
     fn entry(&self, position: usize) -> String {
         join(
             &self.failed_entries,
@@ -181,7 +181,7 @@ impl Retry {
                 CreateMode::PersistentSequential,
             ),
             Op::delete(entry, version),
-            // No operation checks that a znode is absent.
+            // No operation can assert that a znode is absent, so create it instead.
             Op::create(claim.clone(), None, CreateMode::Ephemeral),
             Op::delete(claim, -1),
         ]

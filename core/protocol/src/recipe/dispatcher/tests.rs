@@ -222,7 +222,7 @@ fn workers_without_room_wait_for_another_claim_to_end() {
         world.release(B, number as u64, Verdict::Finish);
         assert_eq!(world.clients[B].out.events.remove(0), (number as u64, Done));
     }
-    // One freed claim does not send all workers after it.
+    // One freed claim must not make all workers try to claim.
     assert!(world.clients[B].requests - before < 20 * 5);
 }
 

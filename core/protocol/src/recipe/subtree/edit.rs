@@ -20,7 +20,7 @@ const BATCH_BYTES: usize = 128 << 10;
 /// What to do with every znode of a subtree.
 #[derive(Clone, Debug)]
 pub enum Edit {
-    /// Deletes it, with at most so many znodes per transaction.
+    /// Deletes it, with at most this many znodes per transaction.
     Delete(usize),
     /// Replaces its ACL.
     SetAcl(Vec<Acl>),
@@ -41,7 +41,7 @@ impl Edit {
         }
     }
 
-    /// About the encoded length of the operation.
+    /// The approximate encoded length of the operation.
     fn bytes(&self, path: &str) -> usize {
         let of_entry = |entry: &Acl| entry.scheme.len() + entry.id.len() + 4;
         match self {
@@ -141,7 +141,7 @@ impl Editor {
                     paths.insert(position.min(paths.len()), path);
                     again.append(&mut paths);
                 }
-                // The parent's ACL decides that.
+                // The permission to delete comes from the parent's ACL.
                 (Edit::Delete(_), Error::NoAuth) => {
                     failure = failure.or(Some((error, parent(&path).into())));
                 }

@@ -24,7 +24,7 @@ fn children<'a>(paths: &'a BTreeSet<String>, parent: &'a str) -> impl Iterator<I
 }
 
 impl Server {
-    /// `/t`, and 1,000 znodes below it with so many children each.
+    /// `/t`, and 1,000 znodes below it with this many children each.
     fn new(width: usize) -> Self {
         let mut paths = vec![String::from("/t")];
         for number in 0..1_000 {

@@ -59,7 +59,8 @@ pub(super) struct Walker {
     ahead: VecDeque<(usize, String)>,
     /// The parent of each listing from the oldest open one on, or `None` once it is answered.
     asked: VecDeque<Option<usize>>,
-    /// The ID of that oldest listing. The first one is alone, so its outcome tells its ID.
+    /// The request ID of the oldest open listing. The first listing is sent alone, so its outcome
+    /// reveals its ID.
     oldest: Option<u64>,
 }
 
