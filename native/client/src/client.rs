@@ -20,7 +20,7 @@ use crate::events::Events;
 use crate::options::ConnectOptions;
 use crate::task::{Asker, Attachment, Order, Setback, Task, Trial, next_id};
 
-/// Time that closing a session has, before it is left to expire.
+/// How long to wait for a session to close before leaving it to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
 
 const NO_REPLY: &str = "the servers are not responding";
@@ -35,12 +35,12 @@ const NO_REPLY: &str = "the servers are not responding";
 /// guard that is dropped at that point has no time to send its release.
 #[derive(Clone, Debug)]
 pub struct Client {
-    /// Orders for the task. The channel has no limit of its own: each order belongs to a future or
-    /// a guard of the program, and the task takes orders without waiting.
+    /// Commands for the task. The channel is unbounded, because each command belongs to one of the
+    /// program's futures or guards, and the task receives them without blocking.
     orders: mpsc::UnboundedSender<Order>,
     attachment: Arc<Mutex<Attachment>>,
     servers: Arc<[String]>,
-    /// Time that a request has for its reply, over all connections on which it is sent.
+    /// The timeout of a request, across all connections on which it is sent.
     request_timeout: Duration,
     /// Whether plain reads are answered from the server's own copy.
     is_local: bool,
@@ -224,7 +224,7 @@ impl Client {
         }
     }
 
-    /// Takes back a call. Returns whether it was still unsent.
+    /// Cancels a call. Returns whether it was still unsent.
     async fn withdraw(&self, id: u64) -> bool {
         let (sender, was_unsent) = oneshot::channel();
         // A closed client drops the sender.
@@ -468,14 +468,14 @@ async fn first_session(
     limit: Duration,
 ) -> Result<(), ClientError> {
     let limit = Instant::now() + limit;
-    // The latest setback at each server, in the order of the first attempts.
+    // The latest failure of each server, in the order of the first attempts.
     let mut setbacks: Vec<(String, Setback)> = Vec::new();
     while let Ok(trial) = timeout_at(limit, tried.recv()).await {
         let Err((server, setback)) = trial.ok_or(CLOSED)? else {
             return Ok(());
         };
         match setbacks.iter_mut().find(|(known, _)| *known == server) {
-            // A server that has just answered is slow, not gone.
+            // A timeout from a server that has just answered means that it is slow, not down.
             Some((_, Setback::Leaderless))
                 if matches!(setback, Setback::Unreachable(NoConnection::Silent)) => {}
             Some((_, known)) => *known = setback,

@@ -17,7 +17,7 @@ use tokio_tungstenite::MaybeTlsStream;
 /// Why there is no connection to a server.
 #[derive(Clone, Debug)]
 pub(crate) enum NoConnection {
-    /// The server runs, and turned the client away.
+    /// The server is running, and rejected the client.
     Answered(String),
     /// Nothing has answered in time.
     Silent,

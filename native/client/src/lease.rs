@@ -26,8 +26,8 @@ impl Lease {
         steady_time() < self.0.certain_until.load(Ordering::Relaxed)
     }
 
-    /// Completes when it is polled after the certainty has ended. It needs no timer, because the
-    /// session's `Suspended` wakes whoever waits beside it.
+    /// Completes when it is polled after the session is no longer certain to exist. It needs no
+    /// timer, because the task that awaits it is also woken by the session's `Suspended` event.
     pub(crate) async fn lapsed(&self) {
         poll_fn(|_| {
             if self.is_certain() {
@@ -46,7 +46,8 @@ impl Lease {
         Duration::from_micros(stop_by.saturating_sub(steady_time()))
     }
 
-    /// When the certainty ends, and when a holder must have stopped, as values of [`steady_time`].
+    /// When the session stops being certain to exist, and when a holder must have stopped, as
+    /// values of [`steady_time`].
     #[doc(hidden)]
     #[must_use]
     pub fn deadlines(&self) -> (u64, u64) {
@@ -59,7 +60,8 @@ impl Lease {
         self.0.certain_until.store(certain_until, Ordering::Relaxed);
     }
 
-    /// Keeps the time to stop, because the znodes of a revoked session stay until it expires.
+    /// Ends the lease. The deadline for stopping stays, because the znodes of a revoked session
+    /// remain until it expires.
     pub(crate) fn end(&self) {
         self.0.certain_until.store(0, Ordering::Relaxed);
     }
@@ -73,7 +75,7 @@ pub(crate) struct Hold {
 }
 
 impl Hold {
-    /// The hold ends when the second value is dropped.
+    /// The hold ends when the returned `Arc` is dropped.
     pub(crate) fn new(lease: Lease) -> (Self, Arc<()>) {
         let owner = Arc::new(());
         let guard = Arc::downgrade(&owner);

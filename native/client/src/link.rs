@@ -19,12 +19,12 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, client_async_with_confi
 
 use crate::dial::{NoConnection, Tls, dial};
 
-/// Time that a server has to accept a connection.
+/// How long a server has to accept a connection.
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 /// Limit on a frame from a server: twice the largest znode.
 const REPLY_BYTES: usize = 128 << 20;
 
-/// Limit on the letters of an answer that are repeated.
+/// The most characters of a server's response that an error quotes.
 const ANSWER_LENGTH: usize = 300;
 
 /// What a connection reports.
@@ -37,7 +37,7 @@ pub(crate) enum Arrival {
     End,
     /// The server closed the connection because a request was too long.
     TooLong,
-    /// The connection could not be opened, or the server turned it away, for this reason.
+    /// The connection could not be opened, or the server rejected it, for this reason.
     Unreachable(NoConnection),
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Begins to connect. Arrivals carry the connection's number.
+    /// Starts connecting. Each arrival is tagged with the connection's ID.
     pub(crate) fn open(
         number: u64,
         server: &str,
@@ -78,8 +78,8 @@ impl Link {
         &self.server
     }
 
-    /// Sends a request as soon as the connection is open. If the connection ends before, its end is
-    /// an arrival.
+    /// Sends a request as soon as the connection is open. If the connection ends first, that is
+    /// reported as an arrival.
     pub(crate) fn send(&self, tag: u64, request: Request) {
         let frame = encode_client(&ClientFrame { id: tag, request });
         let _ = self.frames.send(Message::Binary(frame));
@@ -153,7 +153,7 @@ async fn carry(
 }
 
 async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection> {
-    // One retry of a name server takes longer than the limit.
+    // Resolve before the timeout starts, because a single DNS retry would exceed it.
     crate::dial::resolver::resolve(server)
         .await
         .map_err(io_failure)?;
@@ -188,11 +188,11 @@ fn io_failure(error: std::io::Error) -> NoConnection {
     }
 }
 
-/// The sentence with which a server refuses a connection, or else the status.
+/// The message with which a server refused a connection, or else the HTTP status.
 fn refusal(answer: &Response<Option<Vec<u8>>>) -> String {
     let text = String::from_utf8_lossy(answer.body().as_deref().unwrap_or_default());
     let text = shortened(&text);
-    // A proxy may answer with a page.
+    // A proxy may reply with an HTML page.
     if text.is_empty() || text.starts_with('<') {
         answer.status().to_string()
     } else {

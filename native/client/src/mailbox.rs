@@ -7,14 +7,14 @@ use std::sync::Arc;
 use otterkeeper_protocol::client::Event;
 use tokio::sync::mpsc;
 
-/// Beyond this many unread events, an overflow replaces those of a persistent watch.
+/// With this many unread events, further events of a persistent watch are replaced by one overflow.
 const UNREAD: usize = 100_000;
 
 #[derive(Debug)]
 pub(crate) struct Sender {
     events: mpsc::UnboundedSender<Event>,
     unread: Arc<AtomicUsize>,
-    /// Whether an overflow follows the last watch event.
+    /// Whether an overflow has been sent since the last watch event.
     is_overflowing: bool,
 }
 

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-/// Microseconds of a clock that never jumps and goes on while the machine sleeps.
+/// Microseconds of a monotonic clock that keeps running while the machine sleeps.
 #[must_use]
 pub fn steady_time() -> u64 {
     let time = now();

@@ -97,7 +97,7 @@ impl<R: Recipe> Running<R> {
         self.drive(|runner, out| runner.send(command, out));
     }
 
-    /// The lease of the session that the recipe knows, which owns whatever it has just acquired.
+    /// The lease of the session that the recipe last saw, which owns whatever it has just acquired.
     #[doc(hidden)]
     pub fn lease(&self) -> Lease {
         self.lease.clone()
@@ -114,7 +114,7 @@ impl<R: Recipe> Running<R> {
     fn handle(&mut self, event: &Event) {
         if let Event::Connected { session, .. } = event {
             let (latest, lease) = self.client.attachment().lease.clone();
-            // Otherwise that session has ended, as a later event will say.
+            // If that is no longer the latest session, it has ended, as a later event will report.
             self.lease = if latest == *session {
                 lease
             } else {
@@ -180,7 +180,7 @@ impl<R: Recipe> Drop for Running<R> {
         if matches!(status, RecipeStatus::Idle | RecipeStatus::Holding { .. }) {
             return;
         }
-        // The task deletes what is created after this.
+        // From now on, the task deletes any ephemeral znode that is still created for this recipe.
         self.events.close();
         let mut own = self.runner.take_znode();
         while let Some(event) = self.events.take() {

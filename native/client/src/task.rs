@@ -27,8 +27,8 @@ use crate::mailbox;
 use crate::platform::steady_time;
 use crate::queue::registry::Queues;
 
-/// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least
-/// this often, and learns soon afterwards that its session is over.
+/// Tokio's timers stop while the machine sleeps. So the task checks its clock at least this often,
+/// to notice soon after waking that its session has expired.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 /// Frames that a connection may read ahead of the task.
@@ -55,12 +55,12 @@ pub(crate) struct Attachment {
     pub(crate) queues: Queues,
 }
 
-/// An order of a handle.
+/// A command from a handle to the task.
 #[derive(Debug)]
 pub(crate) enum Order {
     /// Send a request as the call with this ID, and give its outcome to the asker.
     Call(u64, Request, Asker),
-    /// Take back this call, and say whether it was still unsent.
+    /// Cancel this call, and report whether it was still unsent.
     Withdraw(u64, oneshot::Sender<bool>),
     /// Send the session's events, and those of the application's watches, to this channel.
     Listen(mpsc::UnboundedSender<Event>),
@@ -159,7 +159,7 @@ impl Task {
             let left = (deadline != Time::NEVER).then(|| deadline.since(self.now()).0);
             tokio::select! {
                 biased;
-                // A frame that has arrived may put off the deadline.
+                // Handle frames first, because one that has arrived may postpone the deadline.
                 Some((link, arrival)) = self.arrivals.recv() => {
                     self.arrived(link, arrival);
                     self.take_ready();
@@ -205,10 +205,11 @@ impl Task {
             }
             Order::Listen(listener) => {
                 if let Some(event) = self.greeting() {
-                    // It may have gone already.
+                    // The listener may have been dropped already.
                     let _ = listener.send(event);
                 }
-                // A quiet session has no events that would remove them.
+                // Prune dropped listeners here, because an idle session has no events that would
+                // remove them.
                 if self.listeners.len() == self.listeners.capacity() {
                     self.listeners.retain(|listener| !listener.is_closed());
                 }
@@ -246,7 +247,7 @@ impl Task {
         }
     }
 
-    /// What a new listener or recipe is to know about the current session.
+    /// The event that informs a new listener or recipe of the current session.
     fn greeting(&self) -> Option<Event> {
         let (session, server) = (self.core.session(), self.core.server()?);
         (session != SessionId(0)).then_some(Event::Connected {
@@ -257,8 +258,8 @@ impl Task {
     }
 
     fn arrived(&mut self, link: u64, arrival: Arrival) {
-        // The core ignores earlier connections, and their causes must not be taken for the present
-        // one's.
+        // Ignore earlier connections, as the core does, so that their causes are not attributed to
+        // the current one.
         if self
             .link
             .as_ref()
@@ -289,7 +290,7 @@ impl Task {
                 part_arrived(&mut self.core, now, link, &mut out);
                 return self.carry_out(out, false);
             }
-            // Every server would do the same with the resent request.
+            // Every server would close the connection again if the request were resent.
             Arrival::TooLong => {
                 self.lock_attachment().failure = Some(TOO_LONG);
                 Input::Stop
@@ -414,7 +415,7 @@ impl Task {
         }
         #[cfg(feature = "tracing")]
         if !matches!(event, Event::Watch(_)) {
-            // A subscriber may call the client, so the lock must be free.
+            // A `tracing` subscriber may call the client, so release the lock before logging.
             let attachment = self.lock_attachment();
             let (server, cause) = (attachment.server.clone(), attachment.disconnect.clone());
             drop(attachment);
@@ -506,8 +507,8 @@ pub(crate) fn next_id() -> u64 {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
-/// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too
-/// long.
+/// Sleeps until the core's deadline, which is `left` microseconds away, but at most for
+/// `LONGEST_WAIT`. Without a deadline, it never completes.
 async fn wait(left: Option<u64>) {
     match left {
         // A timer would round up to its next millisecond, and so delay every first connection.

@@ -84,7 +84,7 @@ pub fn flaw(certificate: &CertificateDer<'_>) -> Option<&'static str> {
 }
 
 /// Waits until the server has judged the client's certificate, which in TLS 1.3 happens after the
-/// client's handshake ends. An alert means no, and a session ticket yes.
+/// client's handshake ends. An alert means rejection, and a session ticket acceptance.
 pub(super) async fn await_verdict(stream: &mut TlsStream<TcpStream>) -> io::Result<()> {
     // Servers send no data before the first request, so this read consumes none.
     let verdict = poll_fn(|cx| {
@@ -105,7 +105,7 @@ pub(super) fn of_handshake(error: io::Error, own_flaw: Option<&str>) -> io::Erro
         return error;
     };
     let why = match (cause, own_flaw, explain(cause)) {
-        // Anything but a TLS record is what a server without TLS answers.
+        // A server without TLS replies with something that is not a TLS record.
         (Error::InvalidMessage(_), ..) => "it does not speak TLS".to_owned(),
         (Error::AlertReceived(_), Some(flaw), _) => flaw.to_owned(),
         (.., Some(why)) => format!("its certificate {why}"),
@@ -114,7 +114,7 @@ pub(super) fn of_handshake(error: io::Error, own_flaw: Option<&str>) -> io::Erro
     failed(&why)
 }
 
-/// The error for a server that accepted the connection, so that nobody takes it for one that is
+/// The error for a server that accepted the connection, so that it is not mistaken for one that is
 /// down.
 pub(super) fn failed(why: &dyn Display) -> io::Error {
     io::Error::new(

@@ -18,7 +18,7 @@ pub(super) fn config(tls: &Tls) -> io::Result<(ClientConfig, Option<String>)> {
     match &tls.authorities {
         Some(file) => trusted = authorities(&read(file)?, file)?,
         None => {
-            // What cannot be read there cannot be trusted.
+            // Ignore errors: a certificate that cannot be loaded is simply not trusted.
             let found = rustls_native_certs::load_native_certs();
             trusted.add_parsable_certificates(found.certs);
         }
@@ -58,7 +58,7 @@ pub fn certificates(pem: &[u8], file: &Path) -> io::Result<Vec<CertificateDer<'s
         Ok(found) if found.is_empty() => {
             Err(named(file, &"it contains no certificate in PEM format"))
         }
-        // The library's error quotes the file, which may hold a key too.
+        // Hide the library's error, because it quotes the file, which may also contain a key.
         found => found.map_err(|_| named(file, &"its PEM is damaged or incomplete")),
     }
 }
@@ -91,7 +91,7 @@ pub fn authorities(pem: &[u8], file: &Path) -> io::Result<RootCertStore> {
     Ok(trusted)
 }
 
-/// Says why the TLS library does not take this certificate with this key.
+/// Explains why the TLS library rejects this certificate with this key.
 #[must_use]
 pub fn unfit(error: &rustls::Error, certificate: &Path, key: &Path) -> io::Error {
     let (certificate, key) = (certificate.display(), key.display());

@@ -33,7 +33,7 @@ struct Name {
     /// The last good answer.
     addresses: Vec<SocketAddr>,
     error: Option<Arc<io::Error>>,
-    /// When the lookup that is under way began.
+    /// When the lookup in progress started.
     asked_at: Option<Instant>,
 }
 
@@ -70,7 +70,7 @@ impl Resolver {
         }
     }
 
-    /// Starts a lookup unless one is under way. It outlives a caller that gives up.
+    /// Starts a lookup unless one is in progress. It outlives a caller that gives up.
     fn ask(&self, address: &str) -> io::Result<(watch::Receiver<Name>, Instant)> {
         let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
         if names.len() >= NAMES && !names.contains_key(address) {
