@@ -52,7 +52,7 @@ pub(crate) const SESSIONLESS_LEVEL: u32 = 6;
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
 pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;
 
-/// The feature level from which a membership change lasts until it is met or cancelled.
+/// The feature level from which a membership change lasts until it completes or is cancelled.
 pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
 /// The feature level from which every leader honours session leases. Below it, a member serves no
@@ -87,9 +87,9 @@ const LEADERLESS_LIMIT: Span = Span::from_ms(1_200);
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct NodeConfig {
-    /// This member's number.
+    /// This member's ID.
     pub id: NodeId,
-    /// The random number of this member's data directory.
+    /// The random ID of this member's data directory.
     pub replica: ReplicaId,
     /// The members at the first start of the cluster, this node included. A configuration in the
     /// log or in a snapshot replaces them. Empty for a node that will be added to an existing
@@ -100,24 +100,25 @@ pub struct NodeConfig {
     pub election_min: Span,
     /// Upper bound of the random part that is added to each election timeout.
     pub election_spread: Span,
-    /// Whether a node that asks for pre-votes gives way to one with a lower number, so that the two
-    /// do not split the votes. Servers have this; simulated clusters show Raft as the paper has it.
+    /// Whether a pre-candidate yields to one with a lower ID, so that the two do not split the
+    /// vote. Servers enable this; simulated clusters show Raft as in the paper.
     pub gives_way: bool,
-    /// Whether news of a commit goes with the next entries if these follow soon, and otherwise
-    /// without an answer. Servers have this; simulated clusters show each message.
+    /// Whether a new commit index is piggybacked on the next entries if they follow soon, and is
+    /// otherwise sent without expecting a reply. Servers enable this; simulated clusters show each
+    /// message.
     pub spares_messages: bool,
     /// Longest time for which commands wait for those of other clients, to share their messages and
-    /// syncs. Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
+    /// syncs. Servers have [`BATCH_WAIT`]; with zero, each command is sent at once.
     // See docs/design-rules.md#batches.
     pub batch_wait: Span,
-    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes
-    /// without such followers. Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve,
-    /// and a node applies only what is on its own disk.
+    /// Longest time for which a follower in reserve postpones a write, and for which a commit may
+    /// be pending before such followers are sent the entries too. Servers have [`RESERVE_WAIT`].
+    /// With zero, a leader keeps no reserve, and a node applies only what is on its own disk.
     // See docs/design-rules.md#reserve.
     pub reserve_wait: Span,
-    /// From this many committed entries on, a step leaves them to the next one, which is due at
-    /// once. Peers and the disk then get their work first, and do it while this node applies.
-    /// Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
+    /// With at least this many committed entries to apply, a step defers them to the next step,
+    /// which is due at once. Peers and the disk then get their work first, and do it while this
+    /// node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
     pub apply_later_from: u32,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
@@ -153,7 +154,7 @@ pub struct NodeConfig {
     /// Appends in flight to one peer.
     pub inflight_messages: u32,
     /// Time without progress after which a client's membership change is given up. An operator's
-    /// lasts until it is met or cancelled.
+    /// change lasts until it completes or is cancelled.
     pub change_limit: Span,
     /// How long a leader keeps sending to a removed member, so that the member learns of its
     /// removal.
@@ -208,13 +209,13 @@ pub struct NodeConfig {
     /// Bytes of past changes that are kept, so that clients which reconnect get the watch events
     /// they missed.
     pub watch_history_bytes: u64,
-    /// Bytes of this server's own record of recent changes and ended sessions, which explains them.
+    /// Bytes of this server's history of recent changes and ended sessions, for `explain`.
     pub explain_bytes: u64,
     /// Unanswered requests of one connection. Beyond this limit the connection is closed.
     pub requests_per_connection: u32,
     /// Client connections of this node.
     pub connections: u32,
-    /// Requests of one identity within a second, or 0 for any number. Those beyond the limit are
+    /// The most requests per second of one identity, or 0 for no limit. Further requests are
     /// refused.
     pub requests_per_second: u32,
     /// Watches of one connection, or 0 for any number.
@@ -235,8 +236,8 @@ pub struct NodeConfig {
     /// Whether clients may change the members through this server. The access control list of
     /// `/zookeeper/config` must allow it too.
     pub reconfig: bool,
-    /// Authentication schemes of which each connection must have proved one before it is served.
-    /// Empty to serve every connection.
+    /// Each connection must authenticate with one of these schemes before it is served. Empty to
+    /// serve every connection.
     pub enforce_auth: Vec<String>,
 
     /// Applied entries between two comparisons of the members' states.
@@ -290,8 +291,8 @@ impl NodeConfig {
             forward_streams: 1_024,
             waiting_reads: 4_096,
             snapshot_part_bytes: 256 << 10,
-            // The log and the watch history are most of what a node with many small znodes keeps
-            // beside them.
+            // On a node with many small znodes, the log and the watch history are most of the
+            // memory apart from the tree.
             compact_bytes: 32 << 20,
             compact_entries: 1_000_000,
             keep_entries: 10_000,
@@ -371,7 +372,7 @@ impl NodeConfig {
     }
 
     /// How long a member may go without writing or applying what it should. After that it gives up
-    /// any leadership and sends its clients away.
+    /// any leadership and disconnects its clients.
     #[must_use]
     pub fn stall_limit_max(&self) -> Span {
         self.disk_stall_limit.max(STALL_LIMIT_MAX)

@@ -83,7 +83,7 @@ use storage::Records;
 pub enum Effect {
     /// Make this durable, then call [`Raft::written`].
     Write {
-        /// The number of the write.
+        /// The ID of the write.
         id: WriteId,
         /// The records to write.
         records: Records,
@@ -157,7 +157,7 @@ pub enum Refusal {
     NotLeader,
     /// Too many bytes wait to be committed or applied.
     Busy,
-    /// This leader is transferring its leadership. The next leader will take proposals.
+    /// This leader is transferring its leadership. The next leader will accept proposals.
     TransferringLeadership,
 }
 
@@ -192,12 +192,13 @@ pub struct Raft {
     /// A received snapshot whose write is in flight. Until the write is reported, appends are
     /// ignored.
     installing: Option<SnapshotMeta>,
-    /// The snapshot after which this node has last declined an offer, and when it first did.
+    /// The index of the snapshot that this node's log ended with when it last declined an offer,
+    /// and when it first declined one.
     declined_offer: Option<(Index, Time)>,
     commit: Index,
     /// A leadership transfer that began on this node.
     transfer: Option<LeadershipTransfer>,
-    /// The last one that has ended.
+    /// The last transfer that has ended.
     pub(crate) last_attempt: Attempt,
     transfer_retry: Retry,
     /// The leader that this node has promised not to replace.
@@ -488,16 +489,16 @@ impl Raft {
         Ok(id)
     }
 
-    /// Whether the entry keeps the limits of what may wait to be committed and to be applied.
+    /// Whether the entry fits within the limits on uncommitted and unapplied bytes.
     fn has_room(&self, entry: &Entry) -> bool {
         let (uncommitted, unapplied) = (self.config.uncommitted_bytes, self.config.unapplied_bytes);
         let bytes = entry.encoded_bytes();
-        // Mostly the whole log is shorter than either limit.
+        // Fast path: usually the whole log is shorter than either limit.
         if self.log.bytes() + bytes <= uncommitted.min(unapplied) {
             return true;
         }
-        // Very long entries do not count, or one would shut out all others. Each member has at most
-        // one under way.
+        // Very long entries do not count, or one would block all others. Each member has at most
+        // one in flight.
         let long_after = |last: Index| -> u64 {
             let long = self.long_entries.iter().filter(|(index, _)| last < *index);
             long.map(|(_, bytes)| bytes).sum()
@@ -510,7 +511,7 @@ impl Raft {
             && self.unapplied_bytes() <= unapplied.saturating_add(long_after(self.ready()))
     }
 
-    /// Takes the report that every write up to `id` is durable.
+    /// Handles the disk's report that every write up to `id` is durable.
     pub fn written(&mut self, now: Time, id: WriteId, out: &mut Vec<Effect>) {
         if self.halted {
             return;
@@ -542,8 +543,8 @@ impl Raft {
         }
     }
 
-    /// Stops leading and campaigning for good. Ignoring the peers is not enough for a replica that
-    /// takes itself for the only voter.
+    /// Permanently stops leading and campaigning. Ignoring the peers would not be enough, because a
+    /// replica may believe that it is the only voter.
     pub(crate) fn give_up_vote(&mut self, out: &mut Vec<Effect>) {
         self.has_lost_vote = true;
         if !self.halted && !matches!(self.state, State::Follower { .. }) {
@@ -720,7 +721,7 @@ impl Raft {
         }
     }
 
-    /// Makes a note that comes with each write or read.
+    /// Emits a per-request note.
     fn usual_note(&self, note: impl FnOnce() -> Note, out: &mut Vec<Effect>) {
         if !self.config.server_mode {
             self.note(note, out);

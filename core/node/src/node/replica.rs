@@ -1,5 +1,5 @@
-//! What all parts of a node work on: the settings, the time, consensus, the replicated state as far
-//! as it is applied, and the outputs of the step under way.
+//! The context that all parts of a node share: the settings, the time, Raft, the applied state, and
+//! the outputs of the current step.
 
 mod health;
 pub(super) mod known_identities;
@@ -48,10 +48,10 @@ pub(super) struct Replica {
     pub(super) applied: LogId,
     /// The time stamp of the last applied entry.
     pub(super) stamp: Time,
-    /// The last changes, for watches that were away.
+    /// Recent changes, to replay to watches after a reconnect.
     pub(super) history: History,
     pub(super) recent_changes: RecentChanges,
-    /// The term in which this leader has taken up its duties towards clients.
+    /// The term in which this leader has started to serve clients as the leader.
     pub(super) leads: Option<Term>,
     /// When this leader lets each session expire.
     pub(super) deadlines: Deadlines,
@@ -67,9 +67,9 @@ pub(super) struct Replica {
     pub(super) is_corrupt: bool,
     pub(super) has_lost_directory: bool,
     pub(super) halted: bool,
-    /// The outputs of the step under way.
+    /// The outputs of the current step.
     pub(super) out: Vec<NodeOutput>,
-    /// The cost of all work so far, beside hashing and outputs.
+    /// The cost of all work so far, excluding hashing and outputs.
     pub(super) spent: u64,
 }
 
@@ -104,8 +104,8 @@ impl Replica {
         (meta, self.machine.clone())
     }
 
-    /// Whether a client has proved what this member, or the ZooKeeper that it mirrors, demands. A
-    /// mirror without a login of its own cannot tell, and serves nobody.
+    /// Whether a client has the identities that this member, or the ZooKeeper that it mirrors,
+    /// requires. A mirror without its own login cannot check that, and serves nobody.
     pub(super) fn accepts(&self, ids: &Identities) -> bool {
         ids.suffice(&self.config) && !(self.mirrors_login && self.config.enforce_auth.is_empty())
     }
@@ -138,8 +138,8 @@ impl Replica {
         self.config.request_bytes.min(SHORT_REQUEST_BYTES) as usize
     }
 
-    /// Whether `NodeConfig::apply_later_from` entries can be applied. The first of a term never
-    /// waits, because the duties of a leader need the state up to there.
+    /// Whether at least `NodeConfig::apply_later_from` entries are ready to apply. The first entry
+    /// of a term is never deferred, because a leader needs the state up to it before it can serve.
     pub(super) fn has_much_to_apply(&self) -> bool {
         let much = u64::from(self.config.apply_later_from);
         0 < much
@@ -191,20 +191,20 @@ impl Replica {
         }
     }
 
-    /// Emits a note that comes with each write or read.
+    /// Emits a per-request note. Servers skip these.
     pub(super) fn usual_note(&mut self, note: Note) {
         if !self.config.server_mode {
             self.note(note);
         }
     }
 
-    /// Stops this node for good.
+    /// Stops this node permanently.
     pub(super) fn halt(&mut self, why: Halt) {
         self.halted = true;
         self.out.push(NodeOutput::Halt(why));
     }
 
-    /// Gives a session its full timeout again, as far as this leader counts it.
+    /// Restarts a session's timeout on this leader.
     pub(super) fn touch(&mut self, session: SessionId) {
         if self.leads.is_some() && !self.machine.sessions.is_revoked(session) {
             self.deadlines.touch(self.now, session);

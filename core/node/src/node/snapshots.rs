@@ -34,11 +34,11 @@ use crate::wire::snapshot::Rebuild;
 
 /// Parts that may wait for the disk before this node stops asking for more.
 const PARTS_UNSAVED: u64 = 64;
-/// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
+/// Pages of an old snapshot that are freed in one step: a few hundred microseconds of work.
 const DROP_PAGES: usize = 512;
 /// Time between two steps that only free memory.
 const DROP_EVERY: Span = Span::from_ms(1);
-/// A pull that brought nothing for this many retries gives way to a newer offer.
+/// A pull without progress for this many retries is abandoned in favour of a newer offer.
 const STALLED_RETRIES: u32 = 4;
 /// Time before the next snapshot, if one did not match its digest or could not be saved.
 const FAILURE_PAUSE: Span = Span::from_ms(60_000);
@@ -52,7 +52,7 @@ pub(super) struct Snapshots {
     newest: Option<Frozen>,
     /// The snapshot before it, for a peer that has pulled a part of it.
     previous: Option<Frozen>,
-    /// Older ones, which leave memory a few pages a step.
+    /// Older snapshots, of which each step frees a few pages.
     retired: Vec<Retired>,
     taking: Option<Taking>,
     receiving: Option<Receiving>,
@@ -67,7 +67,7 @@ pub(super) struct Snapshots {
     tree_bytes: u64,
     /// When a peer last pulled a part, or a copy was frozen for one.
     wanted_at: Time,
-    /// The memory for the log, and as much again for frozen copies.
+    /// The memory budget of the log. Frozen copies may use the same amount again.
     pub(super) budget: u64,
     /// When the log last had room, or the disk last reported a part.
     progressed_at: Time,
@@ -131,7 +131,8 @@ struct Frozen {
 impl Frozen {
     fn of(replica: &Replica) -> Self {
         let (meta, machine) = replica.frozen();
-        // A file that is rewritten must keep the description that the log has of it.
+        // If this rewrites the snapshot in force, keep the metadata that the log has recorded for
+        // it.
         let in_force = replica
             .raft
             .snapshot()
@@ -169,8 +170,8 @@ struct Taking {
 }
 
 impl Taking {
-    /// Whether a part can be saved. The first waits until the log on disk reaches the snapshot, as
-    /// a start expects.
+    /// Whether a part can be saved. The first waits until the log on disk reaches the snapshot,
+    /// which a restart requires.
     fn has_next_part(&self, replica: &Replica) -> bool {
         self.cursor.is_some() && self.frozen.meta.last.index <= replica.raft.ready()
     }
@@ -191,14 +192,14 @@ struct Receiving {
 
 #[derive(Clone)]
 enum Incoming {
-    /// The part after `cursor` is to come.
+    /// Waiting for the part after `cursor`.
     Pulling {
         rebuild: Box<Rebuild>,
         cursor: Bytes,
         ask_at: Time,
         retries: u32,
     },
-    /// All parts have come and are to be saved.
+    /// All parts have arrived, and are being saved.
     Saving(Box<Rebuild>),
     /// All parts are saved, and Raft is to put the snapshot in force.
     Installing(Box<Rebuild>),
@@ -342,7 +343,7 @@ impl Snapshots {
         let (bytes, next) = taking.frozen.machine.part(&cursor, limit);
         let checker = &mut taking.checker;
         if checker.add(&bytes).is_err() || next.is_none() && checker.check_totals().is_err() {
-            // Without its last part the file replaces nothing, so a restart finds sound data.
+            // Without its last part the file replaces nothing, so a restart still finds valid data.
             self.health.mismatch = Some(taking.frozen.meta.last.index);
             self.retry_at = replica.now + FAILURE_PAUSE;
             self.repair_through = Some(Index(0));
@@ -397,7 +398,7 @@ impl Snapshots {
     /// The disk has lost the snapshot that has the part `id`.
     pub(super) fn save_failed(&mut self, id: SaveId, replica: &Replica) {
         self.saved = self.saved.max(id.min(self.issued));
-        // The part may be of a snapshot that was given up before the present one began.
+        // The part may belong to a snapshot that was abandoned before the current one started.
         let includes = |last: SaveId, parts: u32| parts > 0 && id.0 > last.0 - u64::from(parts);
         if (self.taking.as_ref()).is_some_and(|taking| includes(taking.id, taking.number)) {
             self.stop_taking();
@@ -451,8 +452,9 @@ impl Snapshots {
         self.pull(replica);
     }
 
-    /// Whether the disk has this node's term, which a request states, and keeps up with the parts.
-    /// If not, its report causes the next step.
+    /// Whether a part may be requested: this node's term, which the request carries, must be
+    /// durable, and the disk must keep up with the parts. Otherwise the disk's next report triggers
+    /// a step.
     fn may_pull(&self, replica: &Replica) -> bool {
         replica.raft.term_is_durable() && self.issued.0 - self.saved.0 < PARTS_UNSAVED
     }
@@ -492,15 +494,15 @@ impl Snapshots {
         replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
-    /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole
-    /// window takes too long.
+    /// Queues a received part of the leader's snapshot. Each part gets its own step, because
+    /// processing a whole window at once would take too long.
     pub(super) fn part_received(&mut self, part: Part) {
         if self.is_receiving() && self.arrived.len() < 2 * WINDOW {
             self.arrived.push_back(part);
         }
     }
 
-    /// Adds the next part that has come to the state. The last one completes it.
+    /// Adds the next received part to the state. The last part completes it.
     fn add_part(&mut self, replica: &mut Replica) {
         let Some(Part {
             last,
@@ -527,7 +529,8 @@ impl Snapshots {
             return;
         }
         if *expected != cursor {
-            // The expected part may be after this one on a busy link.
+            // On a busy link, the expected part may be queued after this one, so postpone the
+            // retry.
             if replica.now < *ask_at {
                 *ask_at = replica.now + replica.config.retry;
             }
@@ -576,7 +579,7 @@ impl Snapshots {
             return false;
         };
         debug_assert!(received == *meta);
-        // Letting go of the old state first allows the new one to reuse its memory.
+        // Dropping the old state first allows the new one to reuse its memory.
         replica.machine = Machine::empty();
         let (machine, old) = rebuild.into_machine();
         self.retired.push(old);
@@ -601,8 +604,8 @@ impl Snapshots {
         true
     }
 
-    /// The snapshot that this member should complain about. A complaint outlasts a successful
-    /// second attempt for long enough to reach the sender.
+    /// The rejected snapshot that this member should report. The report continues after a
+    /// successful second attempt, for long enough to reach the sender.
     pub(super) fn rejection(&self, replica: &Replica) -> Option<(NodeId, Index)> {
         let is_recent = replica.now < self.health.rejected_at + COMPLAIN_FOR;
         let rejected = self.health.rejected;

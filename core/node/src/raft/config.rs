@@ -45,7 +45,7 @@ pub(super) struct RaftConfig {
     pub(super) unapplied_bytes: u64,
     pub(super) withheld_bytes: u64,
 
-    // Changes of the members.
+    // Membership changes.
     pub(super) farewell: Span,
 
     // Simulation.
@@ -107,8 +107,8 @@ impl Raft {
     /// timeouts.
     ///
     /// # Errors
-    /// If no run leads to this state: entries are missing, terms fall, or a term is above the
-    /// vote's. The text says what to do.
+    /// If no correct run could produce this state: entries are missing, terms decrease, or a term
+    /// is above the vote's. The message says what to do.
     pub fn new(
         config: &NodeConfig,
         vote: Vote,

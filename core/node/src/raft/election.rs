@@ -59,8 +59,8 @@ impl Raft {
         self.note_vote(from, term, true, refused, out);
         let gives_way = self.config.gives_way && from < self.config.id;
         if granted && gives_way && matches!(self.state, State::PreCandidate(_)) {
-            // Both would win their pre-votes, and then split the votes. The longer messages travel,
-            // the more likely that is, and so would be a split of the next election.
+            // Yield to this rival. Otherwise both would win their pre-votes and then split the
+            // vote. High latency makes that more likely, in the next election too.
             self.become_follower(own, None, RoleReason::Voted, out);
             self.reset_election_timer();
         }
@@ -453,7 +453,7 @@ impl Raft {
     /// Shortens the election timeout because the link to the leader broke. The links of a killed
     /// process close at once, and a pre-vote finds out whether the leader is gone or only the link.
     /// Half of the timeout's random part remains, so that the members do not all campaign at the
-    /// same moment; members that give way to each other need less.
+    /// same moment; with `gives_way`, a smaller part is enough.
     pub(super) fn leader_lost(&mut self) {
         let part = self.timer.timeout.0 - self.config.election_min.0;
         let share = if self.config.gives_way { 16 } else { 2 };

@@ -16,9 +16,11 @@ use crate::members::Configuration;
 /// Entries in a chunk, and so the most that are copied when a clone and its original diverge.
 const CHUNK: u64 = 32;
 /// A server's chunks are larger than the tree's blocks. In the same size class, they would share
-/// memory pages with long-lived data, and a cut would leave holes that cannot be returned.
+/// memory pages with long-lived data, and compaction would leave holes that cannot be returned to
+/// the operating system.
 const LEAN_CHUNK: u64 = 128;
-/// Entries freed per step beyond those that were added, so that no step stalls after a large cut.
+/// Entries freed per step beyond those that were added, so that no step stalls after a large
+/// compaction.
 const FREED_AT_ONCE: u64 = 2_048;
 
 #[derive(Clone)]
@@ -82,7 +84,7 @@ pub(super) struct Log {
     chunks: CowDeque<Chunk>,
     /// Dropped chunks that are not freed yet.
     stale: Vec<Arc<Chunk>>,
-    /// The last entry when some were freed.
+    /// The last index of the log when chunks were last freed.
     freed_at: Index,
     last: LogId,
     last_stamp: Time,
@@ -298,7 +300,8 @@ impl Log {
             Some(chunk) if !begins_chunk => match Arc::get_mut(chunk) {
                 Some(chunk) => chunk.slots.push(slot),
                 None => {
-                    // With room for the whole chunk, because a cloned vector has none to grow.
+                    // Reserve the whole chunk, because a cloned vector would have no spare
+                    // capacity.
                     let mut slots = Vec::with_capacity(chunk_len as usize);
                     slots.extend_from_slice(&chunk.slots);
                     slots.push(slot);
@@ -344,7 +347,8 @@ impl Log {
         while self.chunks.front().is_some_and(ends_before) {
             self.stale.extend(self.chunks.pop_front());
         }
-        // The rest of the cut entries can be large, and a quiet node would hold them forever.
+        // Also drop the compacted entries in the first chunk. They can be large, and a quiet node
+        // would keep them forever.
         if let Some(chunk) = self.chunks.get_mut(0)
             && chunk.first <= base
         {
@@ -408,7 +412,7 @@ impl Log {
         self.slots_from(index)?.first()
     }
 
-    /// The entry at `index`, with those that lie beside it.
+    /// The chunk that contains the entry at `index`.
     pub(super) fn shared_entries(&self, index: Index) -> SharedEntries {
         SharedEntries(self.chunk_of(index).cloned())
     }

@@ -25,7 +25,8 @@ const REPEATED_PROBE_BYTES: u64 = 16 << 10;
 
 /// What a leader sends.
 impl Raft {
-    /// Lets the new entries go to the disk and to peers, unless they wait for more.
+    /// Releases the new entries to the disk and the peers, unless they wait for their batch to
+    /// fill.
     pub(super) fn release_batch(&mut self) {
         let State::Leader(leadership) = &mut self.state else {
             return;
@@ -123,7 +124,7 @@ impl Raft {
             last: meta.last,
             since: self.now,
         };
-        // A server keeps no log for a silent peer until that pulls the snapshot.
+        // A server keeps no log for a silent peer until that peer pulls the snapshot.
         let answers = self.now < peer.heard + self.config.election_max;
         peer.resumes_after = (answers || !self.config.server_mode).then_some(meta.last.index);
         let (to, term) = (peer.id, self.vote.term);

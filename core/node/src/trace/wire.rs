@@ -1,4 +1,5 @@
-//! Bytes of a trace file. A file may come from anywhere, so every input gives a trace or an error.
+//! The encoding of a trace file. A file may come from anywhere, so every input gives a trace or an
+//! error.
 //!
 //! The steps come first. Each version after the first appends a list with the settings that it
 //! added, one item for each boot. Version 2 also has more inputs.
@@ -45,7 +46,7 @@ pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
 /// Reads a trace from a file.
 ///
 /// # Errors
-/// If the file has an unknown version, is damaged, or goes on after the end of the trace.
+/// If the file has an unknown version, is damaged, or continues after the end of the trace.
 pub fn decode_calls(bytes: &[u8]) -> Result<CallTrace, WireError> {
     let (&version, mut rest) = bytes.split_first().ok_or(WireError::Empty)?;
     if !(1..=TRACE.version).contains(&version) {

@@ -21,7 +21,7 @@ const SLICE: usize = 1_000;
 pub(in crate::node) struct Marking {
     due: Time,
     from: SessionId,
-    /// When the term began, during its first pass.
+    /// When the term started; only set during the term's first pass.
     begun: Option<Time>,
 }
 

@@ -16,8 +16,8 @@ pub(super) struct Hold {
 }
 
 impl Snapshots {
-    /// New entries wait only for a snapshot that is under way, so a member that cannot take one
-    /// stops nothing.
+    /// Holds back new entries only while a snapshot is in progress, so a member that cannot take
+    /// one does not block writes.
     pub(in crate::node) fn hold_back_writes(&mut self, replica: &mut Replica) {
         let now = replica.now;
         if let Some(hold) = self.hold {

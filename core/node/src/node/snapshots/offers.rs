@@ -14,7 +14,8 @@ use crate::wire::message::PeerMessage;
 const UNPULLED_LIMIT: Span = Span::from_ms(10_000);
 
 impl Snapshots {
-    /// The snapshot for peers to pull. A server freezes one if the log continues from none.
+    /// The snapshot for peers to pull. A server freezes a new one if the log no longer continues
+    /// from any that it holds.
     fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
         let is_outdated =
             |frozen: &Frozen| frozen.meta.last.index.next() < replica.raft.first_index();
@@ -103,7 +104,7 @@ impl Snapshots {
         cursor: Bytes,
         replica: &mut Replica,
     ) {
-        // A peer that can send but not receive would keep a copy alive for good.
+        // A peer that can send but not receive would keep a copy alive forever.
         if replica.config.server_mode && !replica.raft.has_heard(from, UNPULLED_LIMIT) {
             return;
         }

@@ -15,11 +15,12 @@ const CATCH_UP_LOGS: u64 = 8;
 const AMPLIFICATION: u64 = 3;
 /// The average size of entries from which a log replays much faster than a tree of its size loads.
 const LARGE_ENTRY: u64 = 16 << 10;
-/// How many times the tree, and at most `NodeConfig::compact_bytes`, a log of those may hold.
+/// The size limit of a log of such large entries, as a multiple of the tree's size or of
+/// `NodeConfig::compact_bytes`, whichever is smaller.
 const LARGE_LOGS: u64 = 8;
 /// For how long a leader expects a silent member back: enough to reboot a machine.
 const ABSENCE: Span = Span::from_ms(300_000);
-/// The memory of a log entry beside its encoded bytes.
+/// The memory of a log entry in addition to its encoded bytes.
 const PER_ENTRY: u64 = 96;
 /// The bytes that a snapshot may need in addition to those of the znodes.
 const BESIDE_ZNODES: u64 = 32 << 20;
@@ -39,7 +40,7 @@ pub(in crate::node) enum Trigger {
     LogMemory,
     /// The log that is kept for an absent member has grown too long.
     AbsentMember,
-    /// Deletes make little log, but a restart would load everything that they removed.
+    /// Deletes add little to the log, but a restart would load everything that they removed.
     Deletes,
     LogBytes,
     LogEntries,

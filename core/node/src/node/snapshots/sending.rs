@@ -1,6 +1,6 @@
-//! The parts of a snapshot on their way to one peer.
+//! The snapshot parts in flight to one peer.
 //!
-//! The peer asks for each part after it has the one before. The sender takes these requests as
+//! The peer requests each part once it has the previous one. The sender treats these requests as
 //! acknowledgements, and keeps a window of parts ahead of them.
 // See docs/design-rules.md#catching-up.
 

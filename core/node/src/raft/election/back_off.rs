@@ -8,8 +8,8 @@ use crate::raft::{Raft, State};
 /// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and
 /// then sync its vote.
 pub(super) const LONGEST: Span = Span::from_ms(4_500);
-/// Terms in a row without a leader that cause no back-off, because healthy members split their
-/// votes now and then.
+/// The number of consecutive terms without a leader before back-off starts. Even healthy members
+/// occasionally split the vote.
 const FREE_TERMS: u32 = 2;
 /// How long a disk counts as slow after a slow write.
 const SLOW_FOR: Span = Span::from_ms(20_000);
@@ -48,13 +48,13 @@ impl Raft {
         !self.config.has_planted_bug(Flaw::NoBackOff)
     }
 
-    /// Whether the election timer may start an election. Until its vote is durable, this node has
-    /// no part in the last one.
+    /// Whether the election timer may start another election. With back-off, this node first waits
+    /// until its vote in the last one is durable.
     pub(in crate::raft) fn is_election_over(&self) -> bool {
         self.disk.holds(self.disk.vote()) || !self.backs_off()
     }
 
-    /// Takes the duration of a write that the disk has just reported.
+    /// Records the duration of a write that the disk has just reported.
     pub(in crate::raft) fn time_write(&mut self, took: Span, held_vote: bool) {
         self.back_off.outrun_since = Time::NEVER;
         if self.config.disk_stall_limit < took.times(2) {
@@ -85,7 +85,8 @@ impl Raft {
         }
     }
 
-    /// A member is taking a very long request, and may stall before any other sees the entry.
+    /// Call this when a member is receiving a very long request, and may stall before any other
+    /// member sees the entry.
     pub(crate) fn expect_long_entry(&mut self, now: Time) {
         self.now = self.now.max(now);
         self.expect_stalls(MAX_REQUEST_BYTES.into());
@@ -110,7 +111,8 @@ impl Raft {
         }
         let until = self.now + self.config.transfer_time(bytes);
         self.back_off.busy_until = self.back_off.busy_until.max(until);
-        // Not twice, and not a timeout that was cut short because the leader's link broke.
+        // Extend the timeout only once, and not if it was cut short because the leader's link
+        // broke.
         let is_whole = self.timer.due == self.timer.armed + self.timer.timeout;
         if is_whole && self.leader().is_some() {
             self.timer.due += EXTRA_TIMEOUT;

@@ -46,7 +46,7 @@ pub(crate) struct Attempt {
     pub(crate) took: Span,
     /// Why the target was never asked to campaign, if so.
     pub(crate) obstacle: Option<&'static str>,
-    /// Whether it was asked, and its election had not reached this leader yet.
+    /// Whether the target was asked to campaign, and this leader had not seen its election yet.
     pub(crate) may_succeed: bool,
 }
 
@@ -111,15 +111,15 @@ impl Raft {
         self.transfer.is_some_and(refuses) && self.is_leader()
     }
 
-    /// Gives up a leadership transfer. False if none was under way. A target that was already asked
-    /// to campaign may still win.
+    /// Gives up a leadership transfer. False if none was in progress. A target that was already
+    /// asked to campaign may still win.
     pub fn cancel_transfer(&mut self, out: &mut Vec<Effect>) -> bool {
         let under_way = self.transfer.is_some();
         self.end_transfer(TransferEnd::Cancelled, out);
         under_way
     }
 
-    /// The target of the leadership transfer under way, and when the transfer is given up.
+    /// The target of the leadership transfer in progress, and when the transfer is given up.
     #[must_use]
     pub fn transferring(&self) -> Option<(NodeId, Time)> {
         self.transfer.map(|transfer| (transfer.to, transfer.until))

@@ -127,7 +127,7 @@ impl Raft {
         self.halt(Halt::CommittedDiffers { leader, entry }, out);
     }
 
-    /// Drops the entries from `from` on, and everything that speaks of them.
+    /// Drops the entries from `from` on, and all state that refers to them.
     pub(in crate::raft) fn truncate(&mut self, from: Index, leader: NodeId, out: &mut Vec<Effect>) {
         let to = self.log.last().index;
         if to < from {
@@ -159,7 +159,7 @@ impl Raft {
         self.send_when_durable(from, message, self.disk.term(), out);
     }
 
-    /// Takes over the leader's commit index. A heartbeat names only entries that this node has
+    /// Adopts the leader's commit index. A heartbeat names only entries that this node has
     /// acknowledged, so a commit index beyond the log means that the disk has lost some of them.
     pub(in crate::raft) fn on_heartbeat(&mut self, commit: Index, out: &mut Vec<Effect>) {
         if self.installing.is_some() {

@@ -1,5 +1,5 @@
-//! What a leader knows of one peer, and how entries go to it. Every pause in a stream has a
-//! release: an answer ends it, and if that was lost, the next answer to a heartbeat.
+//! A leader's replication state for one peer. Every pause in a stream is certain to end: by the
+//! awaited reply or, if that is lost, by the next heartbeat reply.
 
 use alloc::collections::VecDeque;
 
@@ -10,11 +10,11 @@ use crate::raft::config::RaftConfig;
 use crate::raft::note::PeerState;
 use crate::raft::view::PeerView;
 
-/// How long news of a commit waits for the next entries: less than people or other machines notice,
-/// and more than a busy leader lets pass between two appends.
+/// How long a new commit index waits to be piggybacked on the next entries: too short to be
+/// noticed, but longer than the gap between two appends of a busy leader.
 pub(in crate::raft) const COMMIT_DELAY: Span = Span::from_ms(1);
 
-/// The longest round of a learner on the slowest supported disk: a sync of 2 s that is under way,
+/// The longest round of a learner on the slowest supported disk: a sync of 2 s that is in progress,
 /// and then its own.
 const SLOW_ROUND: Span = Span::from_ms(4_500);
 
@@ -39,16 +39,17 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) long_probe: Option<(Index, Index)>,
     /// The highest commit index that the peer was sent and could act on.
     pub(in crate::raft) sent_commit: Index,
-    /// The first and the last entry that clients of the peer wait for, of those that it was not
-    /// told as committed.
+    /// The first and the last entry that the peer's clients wait for, among those that the peer
+    /// does not know to be committed.
     awaited: (Index, Index),
-    /// When entries were sent last, and how long after those before.
+    /// When entries were last sent, and the interval since the previous send.
     sent_at: Time,
     pace: Span,
     pub(in crate::raft) sync_time: SyncTime,
     /// Whether the peer gets only committed entries, because others are faster.
     pub(in crate::raft) is_in_reserve: bool,
-    /// How many timed entries the peer had at their commit, since the last race began.
+    /// How many timed entries the peer had already stored when they were committed, since the last
+    /// race started.
     pub(in crate::raft) wins: u64,
     /// The highest heartbeat round that the peer has answered.
     pub(in crate::raft) round: u64,
@@ -87,7 +88,7 @@ struct CatchUp {
 #[derive(Clone, Debug)]
 pub(in crate::raft) enum Stream {
     /// One append at a time, to find the last entry that both logs share. `sent` is when the
-    /// unanswered one has left completely.
+    /// unanswered one will have been transmitted in full.
     Probe { sent: Option<Time> },
     /// Appends follow each other without waiting for answers.
     Replicate(Window),
@@ -207,8 +208,8 @@ impl Progress {
 
     /// When the peer is told that its entries up to `commit` are committed, without new entries.
     /// With `NodeConfig::spares_messages` this waits while entries follow each other closely,
-    /// because the next ones say it too. A peer in reserve gets the committed entries themselves at
-    /// that time.
+    /// because the next append carries the commit index too. A peer in reserve gets the committed
+    /// entries themselves at that time.
     pub(in crate::raft) fn commit_due(&self, commit: Index, config: &RaftConfig) -> Time {
         let known = if self.is_in_reserve && self.room(config).is_some() {
             commit
@@ -277,7 +278,7 @@ impl Progress {
         }
     }
 
-    /// Takes an ack: the peer's log equals the leader's up to `matched`. `reachable` says whether
+    /// Handles an ack: the peer's log equals the leader's up to `matched`. `reachable` says whether
     /// the next entry is still in the leader's log. True if the peer now gets a stream of appends.
     pub(in crate::raft) fn acknowledged(
         &mut self,
@@ -350,9 +351,9 @@ impl Progress {
         streams
     }
 
-    /// Whether the leader must ask this peer how far it is. The peer has just answered a heartbeat,
-    /// so a message that was not answered for `retry` counts as lost. A lost probe is simply sent
-    /// again.
+    /// Whether the leader must ask this peer for its progress. The peer has just answered a
+    /// heartbeat, so a message that was not answered for `retry` counts as lost. A lost probe is
+    /// simply sent again.
     pub(in crate::raft) fn is_stuck(&mut self, retry: Span, now: Time) -> bool {
         match &mut self.stream {
             Stream::Probe { sent } => {

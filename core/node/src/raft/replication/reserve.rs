@@ -1,6 +1,6 @@
-//! Followers in reserve: those that a busy leader needs for no quorum get entries once these
-//! are committed, and sync several at a time. This decides only when entries are sent and written,
-//! never what is committed.
+//! Followers in reserve: a follower that a busy leader does not need for a quorum gets entries only
+//! once they are committed, and syncs several at a time. This affects only when entries are sent
+//! and written, never what is committed.
 // See docs/design-rules.md#reserve.
 
 use crate::base::id::{Index, NodeId};
@@ -34,8 +34,8 @@ impl Leadership {
 }
 
 impl Raft {
-    /// Times the commits of a leader, puts followers in reserve after a race, and calls them for
-    /// the next.
+    /// Times the commits of a leader, puts followers in reserve after a race, and takes them out of
+    /// reserve for the next race.
     pub(in crate::raft) fn review_reserve(&mut self) {
         let (limit, now, commit) = (self.config.reserve_wait, self.now, self.commit);
         let State::Leader(leadership) = &mut self.state else {
@@ -66,8 +66,9 @@ impl Raft {
         matches!(&self.state, State::Leader(it) if it.peers.iter().any(|peer| peer.is_in_reserve))
     }
 
-    /// Whether the entries up to `last` stay in memory for more to come, because all are committed
-    /// without this node. Their acks must not fill the leader's window.
+    /// Whether to postpone writing the entries up to `last`, to batch them with later ones. That
+    /// requires them to be committed without this node, and the delayed acks must not fill the
+    /// leader's window.
     pub(in crate::raft) fn postpones_write(&mut self, last: Index) -> bool {
         let (config, disk) = (&self.config, &self.disk);
         let due = self.write_due.min(self.now + config.reserve_wait);

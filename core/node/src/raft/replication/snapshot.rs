@@ -41,7 +41,7 @@ impl Raft {
         self.disk.is_cutting()
     }
 
-    /// Whether entries that were cut are still in memory. Each step frees some.
+    /// Whether compacted entries are still in memory. Each step frees some.
     pub(crate) fn is_freeing(&self) -> bool {
         self.log.is_freeing()
     }
@@ -59,8 +59,8 @@ impl Raft {
             return None;
         };
         let needs = |peer: &Progress| {
-            // A server also keeps it for a peer that is merely slow, because a snapshot would
-            // disconnect its clients.
+            // A server also keeps the log for a peer that is merely slow, because installing a
+            // snapshot would disconnect that peer's clients.
             let is_streaming =
                 self.config.server_mode && matches!(peer.stream, Stream::Replicate(_));
             let after = peer
@@ -140,7 +140,7 @@ impl Raft {
         self.snapshot = Some(cut.meta);
     }
 
-    /// Takes over a received snapshot that is in force, and tells the leader.
+    /// Adopts a received snapshot that is in force, and tells the leader.
     pub(in crate::raft) fn installed(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
         let index = meta.last.index;
         self.installing = None;
@@ -229,7 +229,7 @@ impl Raft {
                 }
             }
             // The peer took a stale offer, and will drop it once it has applied that far. Replying
-            // with ever newer offers would keep a slow peer out of service for good.
+            // with ever newer offers would keep a slow peer out of service forever.
             Stream::Replicate(_) => return,
             Stream::Probe { .. } => {}
         }

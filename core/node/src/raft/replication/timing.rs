@@ -1,5 +1,5 @@
-//! How long a leader's commits take with all followers, in a race, and then with some in reserve.
-//! This says for how long the reserve pays.
+//! Measures how long a leader's commits take: first with all followers (a *race*), then with some
+//! in reserve. The comparison decides how long the reserve is kept.
 // See docs/design-rules.md#reserve.
 
 use crate::base::id::Index;
@@ -8,14 +8,14 @@ use crate::base::time::{Span, Time};
 /// Commits for which all followers race, to show which are the fastest and how long a commit takes
 /// with all of them.
 pub(in crate::raft) const RACE: u64 = 16;
-/// How often the length of races doubles at most, while a reserve makes commits slower.
+/// The most times that the length of a race is doubled while a reserve slows commits down.
 const DOUBLINGS: u32 = 6;
-/// Commits between two races, at most. Speeds change.
+/// The most commits between two races, because the followers' speeds change.
 pub(in crate::raft) const PERIOD: u64 = 512;
-/// By how many usual commits those after a race may be late in all, so that one slow sync does not
-/// end the reserve.
+/// The total delay that the commits after a race may accumulate, in average commit times, so that
+/// one slow sync does not end the reserve.
 const SLACK: u64 = 4;
-/// A commit that takes as long as this many usual ones waits for a member that has stalled.
+/// A commit that takes this many times the average is assumed to wait for a stalled member.
 const STALLED: u64 = 4;
 
 /// How long a leader's commits have taken since the last race began. One entry is timed at a time.
@@ -23,10 +23,10 @@ const STALLED: u64 = 4;
 pub(in crate::raft) struct Timing {
     /// The entry that is timed.
     entry: Option<Index>,
-    /// When that entry left, or else when the last one was committed or the race began.
+    /// When that entry was sent, or else when the last one was committed or the race started.
     since: Time,
     commits: u64,
-    /// Microseconds of all these commits, and of those of the race.
+    /// The total duration in microseconds of all these commits, and of those during the race.
     total: u64,
     race: u64,
     /// How often the length of this race is doubled.
@@ -34,7 +34,7 @@ pub(in crate::raft) struct Timing {
 }
 
 impl Timing {
-    /// When the followers in reserve are called, unless the timed entry is committed first.
+    /// When the reserve ends, unless the timed entry is committed first.
     pub(in crate::raft) fn due(&self, limit: Span) -> Time {
         match self.entry {
             Some(_) if self.race_commits() <= self.commits => {
@@ -55,7 +55,7 @@ impl Timing {
         RACE << self.doublings
     }
 
-    /// Microseconds of a commit in the race, once that is over.
+    /// The average commit time during the race in microseconds, once the race is over.
     const fn usual(&self) -> u64 {
         self.race.div_ceil(self.race_commits())
     }
@@ -75,7 +75,7 @@ impl Timing {
         self.since + limit <= now
     }
 
-    /// Times an entry that leaves, unless another is under way.
+    /// Starts timing an entry that is being sent, unless another is being timed.
     pub(in crate::raft) fn start(&mut self, entry: Index, now: Time) {
         if self.entry.is_none() {
             (self.entry, self.since) = (Some(entry), now);
@@ -99,7 +99,7 @@ impl Timing {
         self.commits == self.race_commits()
     }
 
-    /// Begins the next race: a longer one if the reserve did not pay, and else a shorter one.
+    /// Begins the next race: a longer one if the reserve did not pay off, and else a shorter one.
     pub(in crate::raft) fn begin_race(&mut self, now: Time) {
         let doublings = if self.is_slower() {
             DOUBLINGS.min(self.doublings + 1)

@@ -183,7 +183,8 @@ impl Enclosed {
     }
 }
 
-/// The input in an envelope. One of a later release becomes a message that the node ignores.
+/// Unwraps the input in an envelope. An input from a later release becomes a message that the node
+/// ignores.
 fn open(commands: Vec<Bytes>) -> NodeInput {
     let contents = commands.into_iter().next().unwrap_or_default();
     let Ok(enclosed) = decoded(CONTENTS, &contents) else {

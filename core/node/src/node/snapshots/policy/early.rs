@@ -29,8 +29,9 @@ pub(in crate::node::snapshots) struct Quiet {
     charged: Option<LogId>,
 }
 
-/// The bytes of snapshot that the log has allowed, but that were not written. Compression leaves
-/// some under load, and they pay for an early snapshot when the load ends.
+/// The snapshot bytes that the log's growth would have justified, but that were not written.
+/// Compression builds up such credit under load, and it pays for an early snapshot when the load
+/// ends.
 #[derive(Clone, Copy, Default)]
 struct Credit(u64);
 

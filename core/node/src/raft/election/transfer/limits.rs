@@ -74,7 +74,8 @@ impl Raft {
         let times = &target.sync_time;
         let usual = times.longest().max(times.waited(self.now));
         let is_fast = usual.times(3) <= self.config.election_max;
-        // A slow disk has just started a sync, which usually holds all that it was sent.
+        // An acknowledgement that has just arrived means that a slow disk is starting its next
+        // sync, which usually covers everything that it was sent.
         let starts_sync = times
             .ended_at(self.now)
             .is_some_and(|took| took <= SLOWEST_ACK);
@@ -90,7 +91,8 @@ impl Raft {
         }
     }
 
-    /// Gives the election time, because this leader steps down and so refuses nothing any more.
+    /// Extends the deadline to allow for the election. This leader is stepping down, so waiting no
+    /// longer blocks any writes.
     pub(in crate::raft) fn await_next_leader(&mut self) {
         if let Some(transfer) = &mut self.transfer {
             transfer.until = self.now + ELECTION_LIMIT;

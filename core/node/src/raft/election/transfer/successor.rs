@@ -45,7 +45,7 @@ impl Raft {
             return;
         }
         if !self.disk.holds(self.disk.vote()) {
-            // The voters' time starts when the first requests leave.
+            // The wait for the voters starts when the first requests are sent.
             return self.wait_for_slow_voters();
         }
         if let State::Candidate(ballot) = &mut self.state
