@@ -1,7 +1,7 @@
 //! The one task that owns the node. It gathers what happened since the last step (completions of
 //! the disk first, then peers, then clients), calls `handle`, and carries out the outputs: writes
-//! go to the disk thread, messages to the links, replies to the connections. The driver knows no
-//! bytes, no sockets and no members.
+//! go to the disk thread, messages to the links, replies to the connections. The driver itself
+//! handles no encodings, sockets or membership.
 
 mod account;
 mod activity;
@@ -76,7 +76,7 @@ pub struct Driver<S, N> {
     clock: Clock,
     inputs: Vec<NodeInput>,
     outputs: Vec<NodeOutput>,
-    /// Connections whose sinks were given something in the step under way.
+    /// Connections whose sinks received output in the current step.
     unflushed: Vec<ConnId>,
     /// Absent if its thread could not be started. The node then builds all replies itself.
     builder: Option<Builder>,
@@ -200,7 +200,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         self.clock.now()
     }
 
-    /// Passes the gathered inputs to the node, and as many of the clients' as it takes.
+    /// Passes the gathered inputs to the node, and as many client inputs as it accepts.
     fn step(&mut self, now: Time) {
         let shared = &self.handle.shared;
         shared.flight.receive(now, &self.inputs);
@@ -218,7 +218,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         shared.flight.look(node.view());
     }
 
-    /// When the step after that at `last` is due, and how long it can wait.
+    /// When the step after the one at `last` is due, and how long the driver can sleep.
     fn next_step(&self, last: Time) -> (Time, Duration) {
         let queues = self.handle.shared.queues.borrow();
         if !queues.peers.is_empty() || !queues.clients.is_empty() {
@@ -358,7 +358,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         Ok(())
     }
 
-    /// Takes note of the entries that were committed by this step, if this member leads.
+    /// Records the latency of the entries that were committed by this step, if this member leads.
     fn time_commits(&mut self) {
         let node = self.handle.shared.node.borrow();
         let (commit, leads) = (node.view().commit(), node.view().role() == Role::Leader);

@@ -64,7 +64,8 @@ const MALFORMED: &str = "a binary frame is not a valid request";
 
 /// Limit on the size of a message, given that of a request. Base64 in JSON makes requests a third
 /// longer. The rest is room for requests that are slightly too long, so that they get an error
-/// reply. Beyond it, only an unfragmented binary message does, and others close the connection.
+/// reply. Above the limit, only an unfragmented binary message gets an error reply; any other
+/// closes the connection.
 const fn message_limit(request_bytes: u32) -> usize {
     4 * request_bytes as usize
 }
@@ -162,7 +163,7 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         let applied = client.node.with_view(|view| view.applied());
         client_is_ahead(&address, client.seen, applied);
     }
-    // Boxed, or every idle connection would reserve room for its end.
+    // Boxed, or the future of every idle connection would reserve memory for this closing step.
     Box::pin(client.end(end, &address)).await;
 }
 
@@ -277,7 +278,7 @@ impl Client {
             .node
             .reply_bytes(&held.request)
             .map(|bytes| match out.encoding {
-                // Data that is no text is sent in Base64.
+                // Data that is not valid text is sent in Base64.
                 Encoding::Json => bytes + bytes / 3,
                 Encoding::Binary => bytes,
             });
@@ -335,7 +336,8 @@ impl Client {
         self.node.ready_reply(self.id, id, message.into(), None);
     }
 
-    /// Judges the credentials that the node cannot. It refuses those that stay as they are.
+    /// Checks the credentials that the node cannot check, and rewrites the request if they are
+    /// valid. The node refuses those that are left unchanged.
     fn screen(&self, request: &mut Request) -> Vec<Identity> {
         if let Request::Auth { scheme, proof } = request
             && scheme == "token"

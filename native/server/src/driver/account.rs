@@ -1,4 +1,4 @@
-//! A client connection's part of the member's memory. It reports what the connection holds, and the
+//! Accounts for the memory of a client connection. It reports what the connection holds, and the
 //! core decides who waits and who is closed.
 // See docs/design-rules.md#connection-memory.
 
@@ -22,7 +22,8 @@ pub(crate) struct Account {
     node: NodeHandle,
     id: AccountId,
     task: Rc<Task>,
-    /// Whether the core may know of output or input. Most reports are of nothing, and stop here.
+    /// Whether the core may have output or input on record. If not, an empty report, which is the
+    /// common case, is skipped.
     has_output: Cell<bool>,
     has_input: Cell<bool>,
     was_read_refused: Cell<bool>,
@@ -31,7 +32,7 @@ pub(crate) struct Account {
     timeout_ms: Cell<u32>,
 }
 
-/// The incident for an eviction, and its cause as a sentence about the client.
+/// The incident for an eviction, and its cause as a message about the client.
 pub(crate) const fn describe_eviction(eviction: Eviction) -> (Incident, &'static str) {
     match eviction {
         Eviction::StalledReader => (Incident::SlowReader, "it has stopped reading its replies"),
@@ -198,7 +199,7 @@ impl Account {
         if !self.has_output.replace(has_output) && !has_output || self.check().is_err() {
             return;
         }
-        // What the kernel has taken does not show yet that the client is reading.
+        // Bytes that the kernel has accepted do not prove that the client is reading.
         let socket = socket.filter(|_| unsent > 0);
         let queued = socket.and_then(Socket::unacknowledged);
         let before = self.queued.replace(queued.unwrap_or(0));

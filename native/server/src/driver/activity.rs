@@ -22,9 +22,9 @@ use self::recent::{Counts, Recent};
 const PERIOD: Duration = Duration::from_secs(5);
 /// About how many requests are sampled in a second.
 const SAMPLES_PER_TICK: u64 = 1_000;
-/// A request is as likely to be sampled as one more small one for each of these bytes.
+/// Each this many bytes add one small request's probability of being sampled.
 const BYTES_PER_CHANCE: usize = 1_024;
-/// Longer paths are cut.
+/// Longer paths are truncated.
 const PATH_BYTES: usize = 256;
 
 pub(crate) struct Activity {

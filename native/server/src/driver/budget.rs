@@ -17,7 +17,7 @@ pub(crate) const LEAST_BYTES: u64 = 128 << 20;
 pub(crate) struct Budget {
     /// Absent if the operator has turned the budget off.
     pub(crate) bytes: Option<u64>,
-    /// Otherwise, it only causes warnings.
+    /// Whether the budget is enforced. Otherwise, it only causes warnings.
     pub(crate) is_enforced: bool,
 }
 

@@ -37,7 +37,7 @@ impl Job {
         let (reply, cause) = self.deferred.reply_with_cause();
         let reply = config_znode::shown(reply, self.reader, || self.config.clone());
         match self.encoder {
-            // An encoder knows nothing of causes, and a refusal is short.
+            // An encoder cannot report a cause, and a refusal is short anyway.
             Some(encode) if cause.is_none() => Built::Encoded(reply.zxid, encode(reply)),
             _ => Built::Plain(reply, cause),
         }

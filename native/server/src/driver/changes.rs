@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use otterkeeper_node::base::id::{NodeId, Term};
 use otterkeeper_node::raft::note::{Role, RoleReason};
 
-/// So many changes are kept.
+/// How many changes are kept.
 const KEPT: usize = 32;
 
 /// A change of the role, the term or the leader.
@@ -47,7 +47,7 @@ impl RoleChange {
 #[derive(Clone, Default, Debug)]
 pub(crate) struct RoleChanges {
     kept: VecDeque<RoleChange>,
-    /// Whether the last one was noted in the step under way, so that its leader is not known yet.
+    /// Whether the last one was noted in the current step, so that its leader is not known yet.
     is_open: bool,
 }
 
@@ -56,8 +56,8 @@ impl RoleChanges {
         self.kept.iter()
     }
 
-    /// Takes what the core notes of a role. A pre-candidate that finds no quorum asks again and
-    /// again, which changes nothing.
+    /// Records a role change that the core reports. A pre-candidate without a quorum keeps
+    /// retrying, which does not count as a change.
     pub(super) fn note(&mut self, role: Role, term: Term, why: RoleReason) {
         let present = (role, term, None);
         let last = self.kept.back();
@@ -67,14 +67,14 @@ impl RoleChanges {
         self.is_open = true;
     }
 
-    /// Takes what is true at the end of a step in which something changed, and returns that change.
+    /// Records the state at the end of a step in which something changed, and returns that change.
     pub(super) fn settle(&mut self, role: Role, term: Term, leader: Option<NodeId>) -> RoleChange {
         let is_open = core::mem::take(&mut self.is_open);
         match self.kept.back_mut() {
             Some(last) if is_open && (last.role, last.term) == (role, term) => last.leader = leader,
             _ => self.push(role, term, leader, None),
         }
-        // Either arm leaves a last change.
+        // Both arms leave at least one change in `kept`.
         self.kept[self.kept.len() - 1].clone()
     }
 

@@ -1,5 +1,5 @@
-//! `/zookeeper/config` in replies: each client gets the text for its kind, with the length that
-//! this text has.
+//! Rewrites `/zookeeper/config` in replies: each kind of client gets its own format of the data,
+//! and a Stat with the matching length.
 
 use core::cell::RefCell;
 
@@ -60,8 +60,8 @@ fn rewrite_data(data: &mut Option<Bytes>, stat: &mut Stat, reader: Reader) {
     }
 }
 
-/// Whether this is the Stat of `/zookeeper/config` with the members in it: the znodes of the system
-/// have no zxid of a create, and only the cluster itself writes version -1.
+/// Whether this is the Stat of `/zookeeper/config` with the members in it. System znodes have no
+/// creation zxid, and only the cluster itself writes version -1.
 fn is_config(stat: &Stat) -> bool {
     stat.czxid == Index(0) && stat.version == -1
 }

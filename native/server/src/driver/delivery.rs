@@ -29,7 +29,7 @@ pub(super) struct Delivery<'a> {
 }
 
 impl Delivery<'_> {
-    /// Delivers an output for a connection, or queues it behind a reply that is being built.
+    /// Delivers an output for a connection, or queues it after a reply that is being built.
     pub(super) fn take(&mut self, conn: ConnId, output: NodeOutput) -> Result<(), String> {
         if let NodeOutput::DeferredReply { tag, .. } = output {
             return self.take_deferred(conn, tag);

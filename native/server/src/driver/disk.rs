@@ -64,7 +64,7 @@ impl LogInspector {
 /// A job of the snapshot thread.
 enum Job {
     Save(SaveId, SavePart),
-    /// The log names this snapshot durably, so older ones can be deleted.
+    /// The log durably refers to this snapshot, so older ones can be deleted.
     InForce(LogId),
 }
 
@@ -237,7 +237,7 @@ fn write_snapshots<F: Files>(
                         last = Some(id);
                     }
                 }
-                // A start deletes whatever is left behind.
+                // A failure can be tolerated, because the next start deletes any leftover files.
                 Job::InForce(last) => snapshots.in_force(last).or_else(tolerate_during_repair)?,
             }
         }
@@ -258,7 +258,7 @@ fn write_snapshots<F: Files>(
 }
 
 /// While a file is damaged, every snapshot is a repair, and this process may hold the last good
-/// copy of the data. An unfinished snapshot has promised nothing, so the process can continue.
+/// copy of the data. Nothing relies on an unfinished snapshot, so the process can continue.
 fn tolerate_during_repair(error: io::Error) -> io::Result<()> {
     if !Damage::is_repairing() {
         return Err(error);

@@ -5,7 +5,7 @@ use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use otterkeeper_node::base::id::{SaveId, WriteId};
 use tokio::sync::Notify;
 
-/// How far the disk threads have come. Each report wakes the driver.
+/// The progress of the disk threads. Each report wakes the driver.
 #[derive(Default)]
 pub struct DiskStatus {
     written: AtomicU64,
@@ -36,7 +36,7 @@ impl DiskStatus {
         self.wakeup.notify_one();
     }
 
-    /// Reports that the disk failed. The process must stop with this sentence.
+    /// Reports that the disk failed. The process must stop with this message.
     pub fn fail(&self, message: String) {
         if let Ok(mut failure) = self.failure.lock() {
             *failure = message;
@@ -61,7 +61,7 @@ impl DiskStatus {
         SaveId(self.discarded.load(Ordering::Acquire))
     }
 
-    /// The sentence with which the process must stop, if the disk failed.
+    /// The message with which the process must stop, if the disk failed.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         if !self.failed.load(Ordering::Acquire) {

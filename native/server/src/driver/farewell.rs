@@ -1,5 +1,5 @@
-//! Disconnects clients in order, when the server stops or has too many: they get the replies to all
-//! that it has taken from them, and continue elsewhere.
+//! Disconnects clients gracefully when the server stops or has too many. They get the replies to
+//! all accepted requests, and continue on other servers.
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
@@ -9,15 +9,15 @@ use tokio::time::sleep;
 
 use super::handle::{Client, NodeHandle};
 
-/// How many clients are sent away at a time, so that the other servers do not get all of them at
+/// How many clients are disconnected at a time, so that the other servers do not get all of them at
 /// once.
 const PORTION: usize = 256;
-/// How long the others have for such a portion.
+/// The pause between two such batches.
 const INTERVAL: Duration = Duration::from_millis(10);
-/// A server waits no longer than this for replies and for clients that take them.
+/// The longest that a server waits for outstanding replies, and for clients to read them.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// A connection to a client that is not over yet.
+/// A guard that counts a client connection as open.
 pub(crate) struct Served(NodeHandle);
 
 impl Drop for Served {
@@ -34,12 +34,12 @@ impl NodeHandle {
         Served(self.clone())
     }
 
-    /// Whether this server stops, and sends its clients away.
+    /// Whether this server is stopping, and disconnecting its clients.
     pub(crate) fn is_leaving(&self) -> bool {
         self.shared.is_leaving.get()
     }
 
-    /// Takes no further request, and closes each connection when its earlier ones are answered.
+    /// Accepts no further requests, and closes each connection when its earlier ones are answered.
     /// Returns how many there were.
     pub(crate) async fn send_clients_away(&self) -> usize {
         let (clients, until) = (self.connections(), Instant::now() + LIMIT);
@@ -54,7 +54,8 @@ impl NodeHandle {
     /// Disconnects up to `count` sessions with a connection of such an age, and returns how many.
     pub(crate) fn shed_clients(&self, count: usize, ages: RangeInclusive<Duration>) -> usize {
         let now = Instant::now();
-        // An HTTP request's connection has no place, and could not move.
+        // Skip the connections of HTTP requests: they hold no permit, and cannot move to another
+        // server.
         let is_wanted =
             |client: &Client| client.place.is_some() && ages.contains(&(now - client.opened));
         self.disconnect_idle(count, is_wanted)

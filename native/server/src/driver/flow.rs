@@ -13,7 +13,7 @@ use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
 use crate::net::throttle::Turns;
 
-/// More bytes than a command usually has beside the request of a client.
+/// A typical upper bound on the bytes that a command adds to a client's request.
 const BESIDE_REQUEST: usize = 256;
 
 impl NodeHandle {
@@ -35,7 +35,7 @@ impl NodeHandle {
         too_long(&self.shared.node.borrow())
     }
 
-    /// About how many bytes the reply to a read would have now; `None` for other requests.
+    /// The approximate current size of the reply to a read; `None` for other requests.
     pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
         self.with_view(|view| flow::reply_bytes(request, view.machine().tree(), &self.flow()))
     }
@@ -58,7 +58,7 @@ impl NodeHandle {
     }
 
     /// Whether a write of this length may be passed on now, so that the node will not refuse it as
-    /// too much. If not, the sink's `resume` is called when it is the connection's turn.
+    /// busy. If not, the sink's `resume` is called when it is the connection's turn.
     pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
         let bytes = (length + BESIDE_REQUEST) as u64;
         let (mut clients, mut queues) = (
@@ -83,7 +83,7 @@ impl NodeHandle {
         })
     }
 
-    /// Calls the connections for whose writes there is room now.
+    /// Resumes the connections whose writes fit now.
     pub(super) fn resume_writes(&self, now: Time) {
         let mut queues = self.shared.queues.borrow_mut();
         if queues.line.is_empty() {

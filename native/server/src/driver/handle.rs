@@ -1,5 +1,5 @@
 //! The handle of the node. Connections and links pass inputs to the next step through it, and have
-//! reads answered beside the step. It lives on the thread of the driver, so nothing is locked.
+//! reads answered outside a step. It lives on the thread of the driver, so nothing is locked.
 
 use core::cell::{Cell, OnceCell, RefCell, RefMut};
 use core::time::Duration;
@@ -44,11 +44,11 @@ use crate::telemetry::troubles::TroubleLog;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TooMany;
 
-/// Sessions that are alive without a request in a step are reported to the node after this time at
-/// the latest.
+/// The longest delay before the node is informed of sessions that were active without a request in
+/// a step.
 pub(super) const TOUCH_EVERY: Span = Span::from_ms(200);
 
-/// Reads that are answered beside a step for each one that is timed.
+/// One in this many reads outside a step is timed.
 const READS_PER_LOOK: u64 = 64;
 
 /// Counters since the start of the process, for `/metrics` and `mntr`.
@@ -58,7 +58,7 @@ pub struct Counters {
     pub steps: u64,
     /// Requests that were passed to `handle`.
     pub requests: u64,
-    /// Requests that were answered beside a step.
+    /// Requests that were answered outside a step.
     pub reads: u64,
     /// Messages from peers.
     pub received: u64,
@@ -100,20 +100,20 @@ pub(super) struct Shared {
     /// Each client that does not count towards `limit` holds a clone.
     uncounted: Rc<()>,
     peer_probe: OnceCell<Box<dyn PeerProbe>>,
-    /// What one client may take.
+    /// The limits on each client.
     limits: Cell<ClientLimits>,
     pub(super) flow: Cell<Limits>,
     pub(super) long_requests: RefCell<LongRequests>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
-    /// The turns of connections that a step had too many of to wake at once.
+    /// Spreads out the wake-ups of connections when a step has too many to wake at once.
     wakes: Rc<Turns>,
     pub(super) ledger: RefCell<Ledger>,
     pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
-    /// How many connections to clients are not over yet.
+    /// How many client connections are still open.
     pub(super) served: Cell<usize>,
-    /// Whether this server stops.
+    /// Whether this server is stopping.
     pub(super) is_leaving: Cell<bool>,
     pub(super) flight: FlightRecorder,
     pub(super) step_delays: StepDelays,
@@ -129,10 +129,10 @@ pub(super) struct Queues {
     pub(super) clients: VecDeque<NodeInput>,
     /// How many inputs have left `clients` for a step since the start.
     pub(super) stepped: u64,
-    /// Connections with a read that was answered beside a step, for the next `Touched`.
+    /// Connections with a read that was answered outside a step, for the next `Touched`.
     pub(super) touched: Vec<ConnId>,
-    /// When the first request in `clients` came. The others come at the same moment: a step takes
-    /// what all connections have read.
+    /// When the first request in `clients` arrived. It stands in for the others, because a step
+    /// takes everything that the connections have read.
     since: Option<Instant>,
     /// Estimated bytes of the writes in `clients` that have asked for room.
     pub(super) write_bytes: u64,
@@ -156,12 +156,12 @@ pub(super) struct Client {
     pub(super) account: Option<AccountId>,
     pub(super) turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been
-    /// stepped, the node does not know of all earlier requests, so nothing may be read beside a
+    /// stepped, the node does not know of all earlier requests, so nothing may be read outside a
     /// step.
     last_input: u64,
     /// The connection is in `Queues::touched`.
     pub(super) touched: bool,
-    /// The sink has been given something in the step under way.
+    /// The sink has received output in the current step.
     pub(super) unflushed: bool,
     /// The requests that wait for a step, in order.
     pub(super) waiting: VecDeque<Waiting>,
@@ -173,7 +173,7 @@ pub(super) struct Client {
 pub(super) struct Waiting {
     pub(super) operation: Operation,
     pub(super) since: Instant,
-    /// What the audit log says of it.
+    /// Its record for the audit log.
     pub(super) audited: Option<Audited>,
 }
 
@@ -199,7 +199,7 @@ impl Drop for Caller<'_> {
 }
 
 impl Client {
-    /// Whether a reply may be sent beside a step, if so many inputs have been stepped.
+    /// Whether a reply may be sent outside a step, given that `stepped` inputs have been processed.
     fn is_in_step(&self, stepped: u64) -> bool {
         self.last_input <= stepped && self.behind.is_empty()
     }
@@ -209,8 +209,8 @@ impl Client {
         !self.behind.is_empty() || self.sink.is_congested()
     }
 
-    /// Whether all requests that were passed on have their replies, if so many inputs have been
-    /// stepped.
+    /// Whether all requests that were passed on have their replies, given that `stepped` inputs
+    /// have been processed.
     pub(super) fn waits_for_nothing(&self, stepped: u64) -> bool {
         self.waiting.is_empty() && self.is_in_step(stepped)
     }
@@ -228,7 +228,7 @@ impl Shared {
         }
     }
 
-    /// Takes note of the sizes of entries.
+    /// Records the sizes of entries.
     pub(super) fn measure(&self, entries: &[Entry]) {
         for last in entries.iter().map(Entry::encoded_bytes) {
             let (_, least, most) = self.entry_bytes.get().unwrap_or((last, last, last));
@@ -324,7 +324,7 @@ impl NodeHandle {
         self.shared.troubles.borrow_mut()
     }
 
-    /// What records the last minutes.
+    /// The flight recorder.
     pub(crate) fn flight(&self) -> &FlightRecorder {
         &self.shared.flight
     }
@@ -407,7 +407,7 @@ impl NodeHandle {
         conn
     }
 
-    /// What one client may take.
+    /// The limits on each client.
     pub(crate) fn limits(&self) -> ClientLimits {
         self.shared.limits.get()
     }
@@ -438,8 +438,8 @@ impl NodeHandle {
         self.submit(conn, tag, request.into(), 0);
     }
 
-    /// Like [`Self::request`], for any request that a node takes. `bytes` is about the size of the
-    /// request and its reply, if that is known.
+    /// Like [`Self::request`], for any request that a node accepts. `bytes` is the approximate size
+    /// of the request and its reply, if that is known.
     pub(crate) fn submit(&self, conn: ConnId, tag: u64, request: NodeRequest, bytes: usize) {
         let mut clients = self.shared.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
@@ -474,7 +474,7 @@ impl NodeHandle {
         self.shared.disk.wakeup.notify_one();
     }
 
-    /// Answers a request beside the steps, if the node can.
+    /// Answers a request outside a step, if the node can.
     fn answer_now(
         &self,
         conn: ConnId,
@@ -535,14 +535,14 @@ impl NodeHandle {
         true
     }
 
-    /// The present time, for one read in `READS_PER_LOOK`: a read beside a step takes about as long
-    /// as a look at the clock.
+    /// Returns the current time for one in `READS_PER_LOOK` reads. Timing all of them would be
+    /// costly, because a read outside a step takes about as long as reading the clock.
     fn begin_read(&self) -> Option<Instant> {
         let is_timed = self.counters().reads.is_multiple_of(READS_PER_LOOK);
         is_timed.then(Instant::now)
     }
 
-    /// Takes note of a read that was answered beside a step.
+    /// Records a read that was answered outside a step.
     fn end_read(
         &self,
         conn: ConnId,
@@ -579,7 +579,7 @@ impl NodeHandle {
         }
     }
 
-    /// Like [`Self::read`], for a page of children of about so many bytes.
+    /// Like [`Self::read`], for a page of children of about this many bytes.
     pub(crate) fn list(
         &self,
         list: List,
@@ -636,7 +636,7 @@ impl NodeHandle {
         Some(client)
     }
 
-    /// Looks at the node. `look` must not call the handle.
+    /// Gives `look` a view of the node. `look` must not call the handle.
     pub fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> R {
         look(self.shared.node.borrow().view())
     }
@@ -725,8 +725,9 @@ impl NodeHandle {
         self.shared.counters.get()
     }
 
-    /// How many reads there were if their durations count so many. A timed read counts for those
-    /// beside it too, and the last of these may be yet to come.
+    /// Converts the sample count of the read-latency histogram to the true number of reads. Each
+    /// timed read is counted `READS_PER_LOOK` times, although the last of those reads may not have
+    /// happened yet.
     pub(crate) fn reads_among(&self, durations: u64) -> u64 {
         let reads = self.counters().reads;
         let counted = reads.div_ceil(READS_PER_LOOK) * READS_PER_LOOK;

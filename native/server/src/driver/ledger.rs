@@ -1,4 +1,4 @@
-//! The accounts of all connections, and the ways to their tasks.
+//! The accounts of all connections, and the handles that wake their tasks.
 
 use core::cell::Cell;
 use core::task::Waker;

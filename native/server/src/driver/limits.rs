@@ -1,5 +1,4 @@
-//! Limits of the connections that clients can have, so that one client takes nothing from the
-//! others.
+//! Limits on client connections, so that one client cannot starve the others.
 
 use core::cell::RefCell;
 use core::net::{IpAddr, SocketAddr};
@@ -17,15 +16,15 @@ pub(crate) const fn shown_limit(limit: u32) -> u32 {
     if limit == NO_LIMIT { 0 } else { limit }
 }
 
-/// What one client may take. [`NodeConfig`](otterkeeper_node::config::NodeConfig) has what the node
-/// itself limits.
+/// The limits on each client. [`NodeConfig`](otterkeeper_node::config::NodeConfig) has those that
+/// the node itself enforces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientLimits {
     /// Connections of one IP address.
     pub connections_per_address: u32,
     /// Time in which a client must open a session on a new connection.
     pub login: Duration,
-    /// Bytes of replies and events that a client has not taken yet.
+    /// Bytes of replies and events that a client has not read yet.
     pub unsent_bytes: usize,
 }
 

@@ -1,4 +1,5 @@
-//! Looks at a connection's socket while the server does not read from it, and reports to the core.
+//! Monitors a connection's socket while the server has paused reading from it, and reports to the
+//! core.
 
 use core::pin::Pin;
 use core::task::Context;
@@ -14,7 +15,8 @@ use crate::net::socket::Socket;
 
 #[derive(Default)]
 pub(crate) struct PauseTimer {
-    /// It outlives a pause, because a busy connection pauses many times before it fires.
+    /// The timer is kept between pauses, because a busy connection pauses many times before it
+    /// fires.
     timer: Option<Pin<Box<Sleep>>>,
     liveness: Liveness,
 }

@@ -17,7 +17,7 @@ pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;
 /// Appends the reply to the request with this tag to a buffer, if it is a list of children.
 pub(crate) type ListingEncoder = fn(&mut Vec<u8>, u64, &Listing<'_>);
 
-/// The way from the node to one client connection. Its methods encode into the connection's
+/// The node's output channel to one client connection. Its methods encode into the connection's
 /// out-buffer and wake the connection's task; they never block and never call the
 /// [`NodeHandle`](super::NodeHandle).
 pub trait ClientSink {
@@ -33,7 +33,8 @@ pub trait ClientSink {
         self.reply(tag, reply);
     }
     /// Sends a reply that the connection gave to
-    /// [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply): it is its turn.
+    /// [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply), now that all earlier replies
+    /// have been sent.
     fn ready_reply(&mut self, _tag: u64, _reply: Bytes) {}
     /// Whether replies are sent as JSON.
     fn is_json(&self) -> bool {
@@ -57,7 +58,7 @@ pub trait ClientSink {
     fn encoded_reply(&mut self, _tag: u64, _zxid: Index, _reply: Vec<u8>) {}
     /// Sends the event of a watch that fired.
     fn event(&mut self, event: WatchEvent, cursor: WatchCursor);
-    /// Whether the socket has yet to take some of what was sent.
+    /// Whether the socket has yet to accept some of what was sent.
     fn is_congested(&self) -> bool {
         false
     }
@@ -73,7 +74,8 @@ pub trait ClientSink {
     /// Marks the end of the replies and events of one step, so that a sink that gathers them can
     /// write.
     fn flush(&mut self) {}
-    /// Gives up the waker of a sleeping task. The driver wakes it later, and the sink does not.
+    /// Hands over the waker of a sleeping task, so that the driver wakes it later instead of the
+    /// sink.
     fn take_waker(&mut self) -> Option<Waker> {
         None
     }
@@ -84,9 +86,9 @@ pub trait ClientSink {
 /// Where the node's writes and snapshot parts go. [`DiskStatus`](super::DiskStatus) reports them as
 /// durable.
 pub trait Storage {
-    /// Takes a write. Writes come in ascending order of their numbers.
+    /// Queues a write. Writes arrive in ascending order of their IDs.
     fn write(&mut self, id: WriteId, records: Records);
-    /// Takes a part of a snapshot. Parts come in ascending order of their numbers.
+    /// Queues a part of a snapshot. Parts arrive in ascending order of their IDs.
     fn save(&mut self, id: SaveId, part: SavePart);
     /// Marks the end of the writes and parts of one step.
     fn flush(&mut self);

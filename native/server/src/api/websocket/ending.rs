@@ -25,11 +25,11 @@ pub(super) enum End {
     Left(Bytes),
     /// The node closed the connection, and everything is sent.
     Closed,
-    /// The node closed the connection, and what the client has not taken is dropped.
+    /// The node closed the connection, and what the client has not read is dropped.
     Late,
-    /// The server stops or sheds clients, and everything is sent.
+    /// The server is stopping or shedding clients, and everything is sent.
     SentAway,
-    /// The client broke the protocol or a limit, as this text says.
+    /// The client violated the protocol or a limit, as this message describes.
     CutOff(Incident, Cow<'static, str>),
 }
 
@@ -68,8 +68,8 @@ fn close_frame(code: CloseCode, reason: &str) -> Vec<u8> {
     frame
 }
 
-/// Sends the last bytes, and waits for the client to end the connection too. If input lay unread,
-/// closing would reset the connection, and the last frames could be lost.
+/// Sends the last bytes, and waits for the client to end the connection too. Closing with unread
+/// input would reset the connection, and the last frames could be lost.
 async fn part(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), last: &[u8]) -> io::Result<()> {
     stream.write_all(last).await?;
     stream.shutdown().await?;
@@ -78,7 +78,7 @@ async fn part(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), last: &[u8]) -
     Ok(())
 }
 
-/// Tells a client that has no place here to try again.
+/// Tells a client to try again later, because this server has no free connection slot.
 pub(super) async fn turn_away(mut stream: impl AsyncRead + AsyncWrite + Unpin, reason: &str) {
     let frame = close_frame(CloseCode::Again, reason);
     // Without an answer in time, the connection ends all the same.

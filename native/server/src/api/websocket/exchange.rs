@@ -87,7 +87,7 @@ impl Client {
                 self.refuse_too_long(&head)?;
                 continue;
             }
-            // A client that keeps the socket full must let the others in.
+            // A client that keeps the socket full must yield to other connections.
             if self.last_read >= READ_BYTES && !self.node.turns().take(self.last_read, cx.waker()) {
                 return Ok(false);
             }
@@ -97,7 +97,8 @@ impl Client {
         }
     }
 
-    /// Ends a connection that opens no session in time, and prompts one that has a session.
+    /// Ends a connection that opens no session in time, and sends a keepalive to one that has a
+    /// session.
     fn watch_timer(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         let mut out = self.out.borrow_mut();
         let Some(ms) = out.session_ms else {
@@ -192,7 +193,7 @@ impl Client {
         Ok(has_taken)
     }
 
-    /// Handles pings and pongs while a read waits. A `ping` request passes the read only if the
+    /// Handles pings and pongs while a read waits. A `ping` request overtakes the read only if the
     /// client has asked for that. Returns whether anything happened.
     fn take_pings(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         if !self.out.borrow().buffer.unsent().is_empty() {
@@ -233,7 +234,7 @@ impl Client {
         }
         let (conn, window) = ((&self.node, self.id), &self.out.borrow().window);
         let is_allowed = transfer::is_length_allowed(conn, window, announced.length);
-        // Nobody knows how long a fragmented message will get.
+        // The final length of a fragmented message is unknown.
         let most = if announced.may_grow {
             limit
         } else {
@@ -244,7 +245,7 @@ impl Client {
 
     fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
         self.node.receiving(self.inbox.len());
-        // Memory grows with the bytes that have come, never with the length that a frame claims.
+        // Memory grows with the bytes that have arrived, never with the length that a frame claims.
         let usual = self.inbox.bytes.len().clamp(READ_BYTES, LONG_READ_BYTES);
         let missing = self.inbox.missing();
         let size = self

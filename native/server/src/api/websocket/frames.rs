@@ -1,6 +1,5 @@
 //! WebSocket frames in the connection's own buffers. The library parses and formats their headers.
-//! Its sockets cannot serve here: they keep their largest buffers for good, and hide what they
-//! hold.
+//! Its socket type is unsuitable: it never shrinks its buffers, and does not report their size.
 
 use core::ops::Range;
 

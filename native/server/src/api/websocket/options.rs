@@ -13,7 +13,7 @@ pub(crate) struct Options {
     /// Whether only the program's own messages keep its session alive. A browser answers pings and
     /// empties the socket even for a page that hangs.
     pub(super) heartbeat: bool,
-    /// Whether a binary ping with the ID 0 may pass a read that waits for memory.
+    /// Whether a binary ping with the ID 0 may overtake a read that waits for memory.
     pub(super) early_pongs: bool,
     /// Whether a long binary reply is sent as several messages.
     pub(super) parts: bool,
@@ -43,7 +43,7 @@ impl Options {
         }
     }
 
-    /// The frame that asks the client for a sign of life.
+    /// The keepalive frame, which the client must answer.
     pub(super) fn prompt(self) -> (OpCode, &'static [u8]) {
         if self.heartbeat {
             (TEXT, br#"{"heartbeat":true}"#)
@@ -52,7 +52,8 @@ impl Options {
         }
     }
 
-    /// The time between two prompts. Heartbeats replace a client's own timer, so they match it.
+    /// The interval between keepalive frames. Heartbeats replace a client's own timer, so they use
+    /// its interval.
     pub(super) fn interval(self, session_ms: u32) -> Duration {
         let per_timeout = if self.heartbeat { 4 } else { 3 };
         Duration::from_millis(u64::from(session_ms / per_timeout).max(100))

@@ -1,5 +1,5 @@
-//! The half of a connection that the node talks to: it turns replies and events into frames, and
-//! counts what is open.
+//! The output half of a connection: it turns the node's replies and events into frames, and counts
+//! the unanswered requests.
 
 use core::cell::RefCell;
 use core::mem;
@@ -38,12 +38,12 @@ pub(super) struct Outbox {
     pub(super) window: Window,
     /// Set while the connection's task sleeps.
     pub(super) asleep: Option<Waker>,
-    /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no
+    /// Whether `connect` has no reply yet. Nothing is read until then, because the node accepts no
     /// other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
     pub(super) session_ms: Option<u32>,
-    /// The limit on a write, in words, as of the last long request.
+    /// A description of the size limit on a write, as of the last long request.
     pub(super) too_long: String,
     /// The highest zxid that the client has been sent.
     zxid: Index,
@@ -111,8 +111,8 @@ impl Outbox {
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
     pub(super) node: NodeHandle,
-    /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up
-    /// on them.
+    /// Whether the client accepts text frames among binary ones. Clients of earlier versions hang
+    /// up on them.
     pub(super) wants_causes: bool,
     pub(super) wants_reply_cache: bool,
 }
@@ -156,7 +156,8 @@ impl Sink {
         }
     }
 
-    /// Sends the cause of the next binary frame, which has no room for it.
+    /// Sends the cause of the next binary frame as a text frame, because the binary format has no
+    /// field for it.
     fn announce(&self, out: &mut Outbox, cause: Option<&str>) {
         if let Some(cause) = cause.filter(|_| self.wants_causes && out.encoding == Encoding::Binary)
         {
@@ -215,7 +216,7 @@ impl ClientSink for Sink {
             Encoding::Binary => BINARY,
         };
         out.zxid = out.zxid.max(zxid);
-        // The reply has waited for its thread, so the lease is checked again.
+        // The reply was delayed by its builder thread, so the lease must be checked again.
         out.buffer.block(out.window.limits());
         let length = if out.splits(reply.len()) {
             frames::push_parts(&mut out.buffer.bytes, reply)

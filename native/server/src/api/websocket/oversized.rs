@@ -6,7 +6,7 @@ use otterkeeper_node::request::{Change, CreateMode, Once, Op, Request};
 use otterkeeper_node::wire::client::ClientFrame;
 use otterkeeper_node::wire::format::CLIENT;
 
-/// More than the bytes of a write that the node does not count against its limit.
+/// An upper bound on the bytes of a write's frame that the node does not count against its limit.
 const UNCOUNTED_BYTES: usize = 1 << 10;
 
 /// The variant indexes of [`Request`].
@@ -18,8 +18,8 @@ const ONCE: u64 = 17;
 /// The variant index of [`Change::All`].
 const ALL: u64 = 1;
 
-/// If a frame is such a write, returns one of the same length and number, which the node refuses
-/// in its turn. It would create the root, so it could not succeed in any case.
+/// If a frame is such a write, returns a substitute with the same length and sequence number, which
+/// the node refuses in order. It would create the root, so it can never succeed.
 pub(super) fn substitute(frame: &Bytes, request_bytes: usize) -> Option<ClientFrame> {
     if frame.len() <= request_bytes + UNCOUNTED_BYTES {
         return None;
@@ -79,7 +79,7 @@ pub(super) fn count_parts(frame: &[u8]) -> Option<(u64, usize)> {
     }
 }
 
-/// Takes one of postcard's numbers off the front.
+/// Reads a postcard varint from the front of `bytes`.
 fn varint(bytes: &mut &[u8]) -> Option<u64> {
     let last = bytes.iter().take(10).position(|byte| *byte < 0x80)?;
     let digits = bytes.split_off(..=last)?.iter().rev();

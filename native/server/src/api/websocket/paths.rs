@@ -14,8 +14,8 @@ pub(super) fn complaint(request: &Request) -> Option<String> {
     Some(format!("{asked:?} is not a valid path: {why}"))
 }
 
-/// The path of a request. What a `sync` and a list of ephemeral znodes name need not be a path, and
-/// the results of several operations at once say which of them is wrong.
+/// The path of a request, if it should be checked. The argument of a `sync` or of a list of
+/// ephemeral znodes need not be a path, and a multi reports invalid paths per operation.
 fn path_of(request: &Request) -> Option<Cow<'_, str>> {
     Some(match request {
         Request::Read(read) | Request::Latest(read) => return path_of_read(read),
@@ -39,7 +39,7 @@ fn path_of_read(read: &Read) -> Option<Cow<'_, str>> {
 
 fn path_of_change(op: &Op) -> Cow<'_, str> {
     match op {
-        // The number comes after the path, so that this may end with a slash.
+        // The sequence number is appended to the path, so it may end with a slash.
         Op::Create { path, mode, .. } if mode.is_sequential() && path.ends_with('/') => {
             format!("{path}0").into()
         }

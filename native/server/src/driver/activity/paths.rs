@@ -7,7 +7,7 @@ use otterkeeper_node::service::tree::Tree;
 const MOST_PARTS: usize = 16;
 /// How many names show the usual length of those in a list.
 const SAMPLED_NAMES: usize = 8;
-/// What a list has for each name beside the name itself.
+/// The overhead of each name in a list.
 const NAME_OVERHEAD: usize = 4;
 
 pub(in crate::driver) fn visit_paths(
