@@ -93,12 +93,12 @@ pub(crate) struct Remote {
 /// What a command prints, which decides what happens if that cannot be written.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Output {
-    /// An account of its work. The work goes on without it, and decides the exit code.
+    /// A progress report. The work continues if it cannot be printed, and determines the exit code.
     #[default]
     Report,
-    /// All that it is asked for. If the reader leaves, the command ends with success.
+    /// The command's whole result. If the reader closes the pipe, the command exits successfully.
     Listing,
-    /// Data that it deletes afterwards. The command fails instead.
+    /// Data that the command deletes afterwards, so it fails if the data cannot be printed.
     OnlyCopy,
 }
 
@@ -212,7 +212,7 @@ impl Remote {
         Ok(client)
     }
 
-    /// Prints a failure unless that is done, and returns its exit code.
+    /// Prints a failure unless it was already printed, and returns its exit code.
     fn report(&self, failure: &Failure) -> u8 {
         match failure {
             Failure::Answered { error } => code_of(*error),

@@ -21,7 +21,7 @@ use super::protection::Access;
 
 /// Time limit for the reply of a member. A member that exceeds it counts as down.
 const LIMIT: Duration = Duration::from_secs(2);
-/// More bytes than a refusal has.
+/// An upper bound on the size of a refusal.
 const REFUSAL_BYTES: usize = 64 << 10;
 
 /// Sends one HTTP request on a new connection. Returns status code and body of the response.
@@ -112,15 +112,15 @@ fn authorize<'a>(
     Ok(users.chain(access.token()?).fold(request, add))
 }
 
-/// Why a server gives no long answer.
+/// Why a streamed response could not be started.
 pub(crate) enum NoStream {
     /// There is no connection, or no answer that this program understands.
     Lost(String),
-    /// The server says why.
+    /// The server refused the request, with this explanation.
     Refused { error: String, message: String },
 }
 
-/// The words of a server that refuses a request.
+/// The body of a server's refusal.
 #[derive(Deserialize)]
 struct Refusal {
     error: String,
@@ -161,11 +161,11 @@ pub(crate) async fn next_part(body: &mut Incoming) -> Option<hyper::Result<Bytes
     Some(frame.map(|frame| frame.into_data().unwrap_or_default()))
 }
 
-/// What an answer without JSON means.
+/// Describes a response that has no JSON body.
 fn plain_refusal(code: StatusCode, body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
     match text.lines().next() {
-        // A proxy may answer with a page.
+        // A proxy may reply with an HTML page.
         Some(line) if !line.is_empty() && !line.starts_with('<') => {
             format!("it responded: {line}")
         }

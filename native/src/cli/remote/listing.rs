@@ -112,7 +112,7 @@ pub(crate) async fn edit_subtree(
     Err(Failure::Refused { error, path })
 }
 
-/// Prints the names of the children of a znode that need not exist, one a line.
+/// Prints the names of the children of a znode that need not exist, one per line.
 pub(crate) async fn print_names(session: &Session<'_>, path: &str) -> Result<(), Failure> {
     let children = match children(session, path, false, usize::MAX).await {
         Err(failure) if failure.is(Error::NoNode) => Vec::new(),

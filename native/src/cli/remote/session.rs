@@ -199,8 +199,8 @@ impl<'a> Session<'a> {
         self.remote.reads_old.get()
     }
 
-    /// Reads a znode linearizably without printing, or from a server without a leader as it is
-    /// there. Returns the zxid of the reply too.
+    /// Reads a znode without printing: linearizably, or from the local state of a server without a
+    /// leader. Also returns the reply's zxid.
     pub(crate) async fn latest(
         &self,
         kind: ReadKind,
@@ -245,7 +245,7 @@ impl<'a> Session<'a> {
         all_made(path, self.request(path, request).await?)
     }
 
-    /// Waits for the watch that a request has registered. A shell goes on without waiting.
+    /// Waits for the watch that a request has registered. A shell continues without waiting.
     pub(crate) async fn await_watch(&mut self, watch: bool) -> Result<(), Failure> {
         if watch && !self.is_shell {
             self.await_event().await

@@ -32,7 +32,7 @@ impl Session<'_> {
             } else {
                 self.print_line(without_envelope(&line))
             };
-            // A refusal decides the exit code, whether or not anyone reads of it.
+            // A refusal determines the exit code, even if it could not be printed.
             if reply.result.is_ok() {
                 printed?;
             }
@@ -188,7 +188,7 @@ impl Session<'_> {
     }
 }
 
-/// What a reply in JSON holds, with all data in base64 too.
+/// The contents of a JSON reply without its envelope, with all data also in base64.
 fn without_envelope(line: &str) -> Value {
     let mut reply: Value = serde_json::from_str(line).unwrap_or_default();
     if reply["ok"].is_null() {
