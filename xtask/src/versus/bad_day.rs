@@ -48,7 +48,8 @@ use crate::screen::say;
 /// The time between the starts of two troubles in a batch, so that their elections do not overlap.
 const STAGGER: Duration = Duration::from_millis(700);
 
-/// Measures these servers, and prints a table. Returns whether every row ran, and none is lost.
+/// Measures these servers, and prints a table. Returns whether every row ran, and Otterkeeper lost
+/// none.
 pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     let mut troubles = Trouble::all();
     troubles.retain(|trouble| args.selects(&trouble.name()));
@@ -209,8 +210,8 @@ fn catching<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
     result.unwrap_or_else(|_| Err(anyhow!("see the panic above")))
 }
 
-/// Also returns how late a sleeping thread woke up at worst meanwhile. If that approaches an
-/// election timeout, the machine was too busy for the row's result to be trusted.
+/// Runs `work`, and also returns the worst wake-up delay of a sleeping thread during it. If that
+/// approaches an election timeout, the machine was too busy for the row's result to be trusted.
 fn with_lag<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     const NAP: Duration = Duration::from_millis(20);
     let (working, done) = mpsc::channel::<()>();

@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use anyhow::{Context, Result, bail};
 use otterkeeper_rig::wire::{Jute, Reader, error_of, is_event, read_frame};
 
-/// Handshakes under way at a time.
+/// The most handshakes in flight.
 pub(super) const ABREAST: usize = 200;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT_MS: u32 = 40_000;

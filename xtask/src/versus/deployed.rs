@@ -14,8 +14,8 @@ use super::results::{Contestant, conclude};
 use super::{Args, ready, warm_up};
 use crate::screen::say;
 
-/// Measures these servers, and prints a table. Returns whether Otterkeeper did every job without
-/// harming anyone.
+/// Measures these servers, and prints a table. Returns whether Otterkeeper finished every load
+/// without disturbing other clients.
 pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     let mut contestants = Contestant::all(kinds, args);
     let (setup, certificates) = (setup(args)?, certificates()?);
@@ -61,7 +61,7 @@ fn run(group: &Group, contestant: &mut Contestant, setup: &Setup, args: &Args) {
         let started = running
             .take()
             .map_or_else(|| start(group, contestant.kind, setup, args), Ok);
-        // One ensemble that does not start must not cost the figures of all others.
+        // One ensemble that does not start must not discard the results of all others.
         let Ok(mut stage) = started.inspect_err(|error| say(&format!("     {error:#}"))) else {
             contestant.results.push((name, None));
             return;

@@ -86,7 +86,7 @@ pub(super) struct Ensemble {
     setup: Setup,
     /// ZooKeeper's ports for clients with TLS.
     secure_ports: Vec<u16>,
-    /// A slow line to each member, if they are far apart.
+    /// A relay that adds latency to each member, if they are far apart.
     lines: Vec<Relay>,
     links: Option<Links>,
     members: Vec<Member>,
@@ -283,7 +283,8 @@ impl Ensemble {
         }
         let mut command = match self.kind {
             Kind::ZooKeeper => {
-                // ZooKeeper listens at its own entry.
+                // ZooKeeper listens on the address in its own `server.N` line, so that must not be
+                // a relay's.
                 if self.links.is_none() {
                     dialled[at].clone_from(&own.http);
                 }
@@ -352,7 +353,8 @@ pub(super) fn launch(member: &mut Member, command: Command) -> Result<()> {
         .open(member.data.with_extension("log"))?;
     let errors = log.try_clone()?;
     member.start_with(command, |command| {
-        // The member ends with this process, even if this process is killed. Only Linux can do so.
+        // The member ends with this process, even if this process is killed. Only Linux supports
+        // that.
         #[cfg(target_os = "linux")]
         // SAFETY: between fork and exec only one system call that touches no memory is made.
         unsafe {

@@ -27,7 +27,7 @@ mod trees;
 const QUIET: Duration = Duration::from_secs(40);
 const START_LIMIT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(10);
-/// The writes that a member misses: a minute's worth at 5,000 a second.
+/// The writes that a member misses: a minute's worth at 5,000 per second.
 const MISSED: u32 = 300_000;
 const USER: &str = "versus:password";
 /// Only an administrator may export a tree with ACLs.
@@ -346,7 +346,8 @@ impl<'a> Run<'a> {
         self.observe(|| owner.ask(CLOSE, &[]).map(|()| Vec::new()))
     }
 
-    /// Adds what some work costs a light reader, and the elections that it causes.
+    /// Runs `work`, and adds its effect on a light reader and the number of elections that it
+    /// causes.
     fn observe(&self, work: impl FnOnce() -> Result<Results>) -> Result<Results> {
         let term = wait_until(|| self.ensemble.elections())?;
         let mut results = beside_reader(&self.ensemble.pids(), &self.leader()?, work)?;

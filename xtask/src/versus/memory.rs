@@ -1,7 +1,7 @@
 //! `cargo xtask versus --memory`: the resident memory that idle sessions, watches and znodes cost a
 //! server, and how long it takes to start, to open sessions, and to tell thousands of them of one
-//! change. Both servers are measured in the same run; Otterkeeper's figures have bounds, and the
-//! command fails when one is missed.
+//! change. Both servers are measured in the same run; Otterkeeper's results have bounds, and the
+//! command fails if one is exceeded.
 
 use core::time::Duration;
 use std::fs;
@@ -20,7 +20,8 @@ use super::{Args, bench, client, median, ready};
 use crate::screen::say;
 
 const SESSIONS: usize = 10_000;
-/// Watches to register, all by one connection in a hundred, as by a client with many znodes.
+/// The number of watches. One connection in a hundred registers them, like a client with many
+/// znodes.
 const WATCHES: usize = 100_000;
 const WATCHERS: usize = 100;
 const ZNODES: usize = 1_000_000;
@@ -32,17 +33,19 @@ const BATCH: usize = 500;
 const DATA: &[u8] = &[b'x'; 16];
 /// All sessions send a ping each time this many new ones are open.
 const GROUP: usize = 500;
-/// How long a server may free memory and write behind before its memory is read.
+/// How long a server gets to free memory and finish background writes before its memory is
+/// measured.
 const SETTLE: Duration = Duration::from_secs(10);
-/// The same after a load, which a server must first notice to be over.
+/// The same after a load, which is longer because the server must first notice that the load has
+/// ended.
 const CALM: Duration = Duration::from_secs(20);
 
-/// The figures of one server.
+/// The results of one server.
 #[derive(Default)]
 struct Results {
     sessions_mb: f64,
     watches_mb: f64,
-    /// Memory of a znode beside its path and data.
+    /// The memory of a znode, excluding its path and data.
     bytes_per_znode: f64,
     fan_out_ms: Vec<f64>,
     sessions_s: f64,
@@ -54,7 +57,7 @@ struct Results {
     start_s: f64,
 }
 
-/// A figure and its bound for Otterkeeper.
+/// A metric and its bound for Otterkeeper.
 struct Row {
     what: String,
     pick: fn(&Results) -> f64,

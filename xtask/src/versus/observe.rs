@@ -1,4 +1,4 @@
-//! What a load costs others: the waits of a light reader, and the members' memory.
+//! What a load costs others: the latency of a light reader, and the members' memory.
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow};
 
 use crate::versus::client::{Client, GET_DATA, read};
 
-/// The labels and values of one load's figures.
+/// The labels and values of one load's results.
 pub(super) type Results = Vec<(&'static str, f64)>;
 
 pub(super) const ELECTIONS: &str = "elections";
@@ -25,13 +25,13 @@ pub(super) fn is_harm((label, value): (&str, f64)) -> bool {
     [ELECTIONS, LOST].contains(&label) && 0.0 < value
 }
 
-/// Harm gets a row only if there was any.
+/// A result that measures harm to other clients is shown only if it is not zero.
 pub(super) fn is_shown(result: (&str, f64)) -> bool {
     is_harm(result) || ![ELECTIONS, LOST].contains(&result.0)
 }
 
-/// Runs a load beside a light reader at this server. Adds the reader's waits, and the members' peak
-/// memory.
+/// Runs a load beside a light reader at this server. Adds the reader's latencies, and the members'
+/// peak memory.
 pub(super) fn beside_reader(
     pids: &[String],
     address: &str,
@@ -68,7 +68,7 @@ pub(super) fn beside_reader(
     Ok(results)
 }
 
-/// The waits of all reads, and whether the last one has failed.
+/// The latencies of all reads, and whether the last one has failed.
 fn read_lightly(reader: &mut Client, is_done: &AtomicBool) -> (Vec<f64>, bool) {
     let mut waits = Vec::new();
     loop {

@@ -1,5 +1,6 @@
-//! Plain `cargo xtask versus`: pipelined reads and writes on a real disk, beside the floor, and the
-//! failover of a leader. It is the only comparison that does not need Linux.
+//! Plain `cargo xtask versus`: pipelined reads and writes on a real disk, compared with minimal
+//! servers (the floor), and the failover of a leader. It is the only comparison that does not need
+//! Linux.
 
 use core::time::Duration;
 use std::thread;
@@ -36,7 +37,8 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
                 let results = load.on_ensemble(&ensemble, args)?;
                 contestant.results.push((load.name(), Some(results)));
                 if kinds.last() == Some(&contestant.kind) {
-                    // At once, because the speed of a machine drifts within a minute.
+                    // Measure the floor right away, because the speed of a machine drifts within a
+                    // minute.
                     let report = load.run(args, &["--floor", &folder().to_string_lossy()])?;
                     floor.results.push((load.name(), Some(results_of(&report))));
                 }

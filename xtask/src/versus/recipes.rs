@@ -112,7 +112,7 @@ impl Stage<'_> {
         Ok(program)
     }
 
-    /// Operations a second, and the log entries and received bytes of each.
+    /// Operations per second, and the log entries and received bytes of each.
     fn sample(&self, words: &str) -> Result<[f64; 3]> {
         let mut program = self.warmed_up(words)?;
         let start = Instant::now();

@@ -1,4 +1,4 @@
-//! The figures of several servers over several rounds, and their table.
+//! The results of several servers over several rounds, and their table.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ pub(super) struct Contestant {
     pub(super) name: &'static str,
     pub(super) kind: Kind,
     pub(super) program: PathBuf,
-    /// For each load that has run, its name, and its figures unless it has failed.
+    /// For each load that has run, its name, and its results unless it has failed.
     pub(super) results: Vec<(String, Option<Results>)>,
 }
 
@@ -35,7 +35,7 @@ impl Contestant {
         own.chain(baseline).collect()
     }
 
-    /// The column of the servers that do the least there is to do.
+    /// The column of the floor: minimal servers that do only the unavoidable work.
     pub(super) fn floor() -> Self {
         Self {
             name: "floor",
@@ -46,7 +46,8 @@ impl Contestant {
     }
 }
 
-/// Prints the table. Returns whether Otterkeeper did every job without harming anyone.
+/// Prints the table. Returns whether Otterkeeper finished every load without disturbing other
+/// clients.
 pub(super) fn conclude(contestants: &[Contestant]) -> bool {
     println!("\n{}\n", table(contestants));
     let ours = contestants
@@ -57,7 +58,7 @@ pub(super) fn conclude(contestants: &[Contestant]) -> bool {
     results.all(|(_, measured)| measured.as_ref().is_some_and(is_harmless))
 }
 
-/// Each figure's median and range over the rounds, with a column for each server.
+/// Each metric's median and range over the rounds, with a column for each server.
 fn table(contestants: &[Contestant]) -> Table {
     let mut rows: Vec<(&str, &str)> = Vec::new();
     for (name, results) in contestants
@@ -95,7 +96,7 @@ fn table(contestants: &[Contestant]) -> Table {
     table
 }
 
-/// A figure of one server; without a label, how often the load has failed.
+/// A metric of one server; without a label, how often the load has failed.
 fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
     let rounds = || contestant.results.iter().filter(|(of, _)| of == name);
     let results = rounds().flat_map(|(_, results)| results.iter().flatten());

@@ -43,7 +43,7 @@ pub(super) fn others() -> Result<Vec<(String, String)>> {
         let jars = unpack(release, super::folder().join(version))?;
         others.push((version.to_owned(), format!("{}/*", jars.display())));
     }
-    // Debian has one more. What it depends on comes with the newest.
+    // Debian packages one more version. Its dependencies come from the newest release's jars.
     let jar = install::debian_file("libzookeeper-java", "usr/share/java/zookeeper.jar")?;
     let jute = jar.with_file_name("zookeeper-jute.jar");
     let all = [jar, jute, install()?.join("*")].map(|path| path.display().to_string());

@@ -7,7 +7,7 @@ use std::{io, thread};
 
 use crate::versus::ensemble::Ensemble;
 
-/// The time into a trouble at which an operator asks.
+/// How long after a trouble starts `doctor` is run.
 const ASKED_AFTER: Duration = Duration::from_secs(30);
 
 /// Call this when the trouble starts. The thread's result is the report.

@@ -111,7 +111,7 @@ pub(super) fn slow_disks(
     Ok(format!("a sync took {} ms on average", means.join(", ")))
 }
 
-/// A member's own account of its log's syncs.
+/// The statistics of its log's syncs that a member reports.
 #[derive(Clone, Copy)]
 struct Syncs {
     count: f64,

@@ -116,7 +116,7 @@ pub(super) fn prepare_watches(run: &mut Run, programs: &Programs, servers: &str)
 
 /// Kills the follower, and waits until its clients have restored their watches elsewhere.
 pub(super) fn restore_watches(run: &mut Run) -> Result<String> {
-    // One more holds the lock.
+    // The extra client is the lock's holder.
     let moving = RESTORING_CLIENTS + LIGHT_CLIENTS + 1;
     run.ensemble.kill(run.follower);
     let evidence = run.wait_for_move(moving)?;

@@ -192,7 +192,8 @@ impl Run {
         };
         Ok(Outcome {
             disconnects: all.disconnects,
-            // A client may not know yet that its session has expired, or may know it first.
+            // Take the larger of the two counts: a client may not know yet that its session has
+            // expired, or may know before its znodes are gone.
             expired: all
                 .expired
                 .max(all.clients.saturating_sub(sessions + locks)),

@@ -42,8 +42,9 @@ impl Column {
     }
 }
 
-/// The tables in Markdown, and whether every row ran and none is lost. Otterkeeper loses a row if
-/// it has more disconnects or expired sessions than ZooKeeper, or if only ZooKeeper recovers.
+/// The tables in Markdown, and whether every row ran and Otterkeeper lost none. Otterkeeper loses a
+/// row if it has more disconnects or expired sessions than ZooKeeper, or if only ZooKeeper
+/// recovers.
 pub(super) fn conclude(troubles: &[Trouble], columns: &[Column]) -> (String, bool) {
     let find = |kind: Kind| columns.iter().find(|column| column.name == kind.name());
     let (ours, theirs) = (find(Kind::Otterkeeper), find(Kind::ZooKeeper));

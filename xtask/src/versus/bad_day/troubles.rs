@@ -147,7 +147,7 @@ impl Trouble {
         )
     }
 
-    /// Where a member stops serving its clients for good, the age of their last pings decides
+    /// Where a member stops serving its clients permanently, the age of their last pings decides
     /// whether they move in time. So each client must have pinged once.
     pub(super) fn warm_up(self) -> Duration {
         let needs_pings = matches!(self, Self::CutOff | Self::SlowDisk | Self::LeaderSilent);
@@ -279,7 +279,7 @@ impl Trouble {
             }
             Self::LeaderSilent => {
                 let evidence = faults::freeze(run, leader, LASTING);
-                // Otherwise each question to the ensemble would wait for it.
+                // Kill the old leader, or every status query to the ensemble would wait for it.
                 run.ensemble.kill(leader);
                 evidence
             }

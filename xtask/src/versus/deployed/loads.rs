@@ -19,9 +19,9 @@ const LARGE_WRITES: usize = 200;
 const LARGE_BYTES: usize = 900_000;
 const VALUES: usize = 20_000;
 const EPHEMERALS: usize = 50_000;
-/// Creates in one multi.
+/// The number of creates in one multi.
 const BATCH: usize = 1_000;
-/// Times the peak throughput, and seconds.
+/// The offered load as a multiple of the peak throughput, and its duration in seconds.
 const OVERLOAD: (usize, u64) = (3, 30);
 const TLS_CLIENTS: usize = 5_000;
 /// The znodes that a far follower has missed, and the bytes of each.
@@ -131,7 +131,7 @@ pub(super) struct Stage<'a> {
     ensemble: Ensemble,
     args: &'a Args,
     certificates: Option<PathBuf>,
-    /// Writes a second at 64 x 16, once they are measured.
+    /// Writes per second at 64 x 16, once they are measured.
     peak: Option<f64>,
 }
 

@@ -1,4 +1,4 @@
-//! The cluster of one measurement, and the way from its client to a follower.
+//! The cluster of one measurement, and the route from its client to a follower.
 
 use core::time::Duration;
 use std::path::Path;
@@ -112,7 +112,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Our command line or etcdctl, with its own words.
+    /// Our command line or etcdctl, each with its own arguments.
     pub(super) fn command(&self, [ours, etcdctl]: [&str; 2]) -> Command {
         let (program, words, flag) = match &self.cluster {
             Cluster::Otterkeeper(..) => (self.program, ours, "--server"),

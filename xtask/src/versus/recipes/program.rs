@@ -1,5 +1,5 @@
 //! The load programs, one for each client library. All take `SERVERS PATH KIND CLIENTS [WORKERS
-//! BACKLOG]`, answer each line of input with a figure, and exit when their input ends.
+//! BACKLOG]`, answer each line of input with a number, and exit when their input ends.
 
 use core::time::Duration;
 use std::fs;
