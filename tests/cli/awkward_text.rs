@@ -62,7 +62,7 @@ fn value() -> impl Strategy<Value = Vec<u8>> {
         .prop_map(|(parts, binary)| [&parts.concat(), binary].concat())
 }
 
-/// The lines as the most eager reader finds them.
+/// Splits the output at every character that any reader might treat as a line break.
 fn lines(output: &[u8]) -> Vec<&str> {
     let text = str::from_utf8(output).expect("a list is text");
     Vec::from_iter(text.split_terminator(['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}']))

@@ -127,7 +127,7 @@ fn quotas() {
     assert!(run(&["listquota", "/q"]).contains("does not exist"));
     line.fails(&["delquota", "/q"], 1);
 
-    // A znode counts for one quota alone, so quotas do not nest.
+    // A znode counts towards only one quota, so quotas cannot be nested.
     run(&["create", "/q/a/deep"]);
     run(&["setquota", "-N", "5", "/q/a"]);
     for (path, place) in [("/q/a/deep", "above"), ("/q", "below")] {
@@ -138,7 +138,7 @@ fn quotas() {
         );
     }
     run(&["setquota", "-N", "6", "/q/a"]);
-    // Other clients can make such quotas all the same.
+    // Other clients can still create nested quotas.
     for path in ["/q", "/q/a/deep"] {
         let limits = format!("/zookeeper/quota{path}/zookeeper_limits");
         let parent = format!("/zookeeper/quota{path}");
@@ -204,7 +204,7 @@ fn scripts_need_no_special_cases() {
     fs::remove_file(&file).expect("it is there");
     line.fails(&["set", "--file", path, "/a"], 2);
     line.fails(&["set", "/a"], 2);
-    // What in use for commands cannot hold data too.
+    // The shell reads its commands from standard input, so it cannot read data from there too.
     let (code, _, complaint) = line.shell("set --file - /a\nget --raw /a\n");
     assert_eq!(code, Some(1));
     assert!(complaint.contains("in use for commands"), "{complaint}");

@@ -305,7 +305,7 @@ fn other_sites_are_refused() {
     );
     assert_eq!(http(&dev.node(1), "GET", "/api/v1/dev").unwrap().0, 404);
 
-    // It still fails when its last node ends unasked.
+    // It still fails when its last node exits unexpectedly.
     signal(pids(&dev.state())[0], Signal::KILL);
     assert_eq!(dev.process.ends().code(), Some(1));
     assert_eq!(dev.command("status").0, 3);

@@ -1,5 +1,5 @@
-//! An exit code is the result. Each command meets a closed output, a full one, a refusal and a lost
-//! reply, and its code is compared with what has happened in the tree.
+//! Exit codes must reflect what happened. Each command is run with a closed output, a full one, a
+//! refusal and a lost reply, and its code is compared with what has happened in the tree.
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use std::fs::File;
@@ -172,7 +172,7 @@ fn a_change_exits_with_0_only_if_it_is_made_and_with_1_only_if_it_is_not() {
             let seen = table.run(&format!("{words}{format}"), witness, trouble);
             let is_right = match trouble {
                 Trouble::Refusal => seen == (1, false),
-                // It deletes no entry that it could not hand over.
+                // It must not delete an entry that it could not print.
                 _ if words.starts_with("queue take") => seen == (1, false),
                 Trouble::ClosedOutput => seen == (0, true),
                 // Without --json, some commands print nothing.
@@ -206,7 +206,7 @@ fn only_a_listing_may_lose_its_reader() {
     }
 }
 
-/// A link that fails as soon as `look` shows a change, before its reply, and until it is mended.
+/// A link that fails as soon as `look` shows a change, before its reply, and until it is repaired.
 struct Link {
     address: String,
     has_failed: Arc<AtomicBool>,
@@ -271,7 +271,7 @@ fn a_lost_reply_is_no_refusal() {
         link.is_mended.store(true, Ordering::SeqCst);
         codes.push((*words, process.ends().code()));
     }
-    // Its marker shows in the next session what has happened.
+    // The settings recipe learns the outcome from its marker, in the next session.
     let finds_out = |words: &str| words.starts_with("settings");
     let expected = |Change(words, _)| (words, Some(if finds_out(words) { 0 } else { UNKNOWN }));
     assert_eq!(codes, CHANGES.map(expected));

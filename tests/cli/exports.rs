@@ -36,7 +36,7 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     let lines = fs::read_to_string(&file).unwrap();
     let first: Value = serde_json::from_str(lines.lines().next().unwrap()).unwrap();
     assert_eq!(first["root"], "/app");
-    // The last line tells that the file is whole.
+    // The last line marks the file as complete.
     assert_eq!(lines.lines().count(), 8);
     from.fails(&["export", "-o", path, "/app"], 2);
     assert!(
@@ -94,7 +94,7 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     assert_eq!(["/copy", "/new"].map(has_version_0), [false, true]);
 }
 
-/// An export shows one moment, although a client changes two znodes together all the time.
+/// An export is a consistent snapshot, although a client keeps changing two znodes together.
 #[test]
 fn an_export_is_of_one_moment() {
     let line = Line::new();
@@ -112,7 +112,7 @@ fn an_export_is_of_one_moment() {
     let shell = shell.stdin(Stdio::piped()).stdout(Stdio::null());
     let mut shell = Process::spawn(shell);
     let mut input = shell.stdin.take().expect("it is piped");
-    // The changes go on until the shell is killed.
+    // The changes continue until the shell is killed.
     let change = move |n: u64| writeln!(input, "multi 'set /a/x {n}' 'set /b/y {n}'");
     thread::spawn(|| (1..).try_for_each(change));
     let mut seen = BTreeSet::new();

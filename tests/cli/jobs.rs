@@ -14,9 +14,9 @@ use otterkeeper_tests::process::{
 };
 use rustix::process::{Pid, kill_process_group};
 
-/// A program that lets its file grow for as long as it runs.
+/// A program that keeps appending to its file while it runs.
 const WORK: &str = "while :; do echo >>$WORK_FILE; sleep 0.05; done";
-/// Takes an entry for a script, which follows.
+/// The arguments that take a queue entry and run a script, which the caller appends.
 const SET_ASIDE: &[&str] = &["queue", "take", "--set-aside", "jobs", "--", "sh", "-c"];
 
 struct Bench {
@@ -36,7 +36,7 @@ impl Bench {
         &self.cluster.member(0).http
     }
 
-    /// Starts `otterkeeper` by these words.
+    /// Starts `otterkeeper` with these arguments.
     fn start(&self, words: &[&str]) -> Process {
         let mut command = Command::new(binary());
         command.args(words);
@@ -139,7 +139,7 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
     }
     assert!(bench.list("/services/a").is_empty());
 
-    // Work that goes on behind the command's back counts too.
+    // Work that continues in the background after the command exits counts too.
     let began = Instant::now();
     let code = bench.run(&["lock", "a", "--", "sh", "-c", "sleep 1 & exit 3"]);
     assert_eq!(code, Some(3));
@@ -166,7 +166,7 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
     );
     assert_eq!(end(waits, Signal::HUP), Some(125));
     assert_eq!(bench.list("/locks/c").len(), 1);
-    // After Ctrl-C, a script must not take its next step without the lock's.
+    // After Ctrl-C, a script must not continue as if the locked step had run.
     let mut waits = bench.start(&["lock", "c", "--", "true"]);
     wait_until(
         "it is in the queue",
@@ -196,7 +196,7 @@ fn an_entry_goes_back_when_its_work_is_ended() {
     let left = otterkeeper(&["queue", "take", "--server", bench.server(), "jobs"]);
     assert_eq!(left.stdout, b"one\n");
 
-    // A script must not go on with an entry that it did not get. A shell ends its loop only if
+    // A script must not continue with an entry that it did not get. A shell ends its loop only if
     // Ctrl-C has killed the command.
     for (words, signal) in [
         (&["queue", "take", "jobs"][..], Signal::TERM),

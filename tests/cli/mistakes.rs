@@ -1,5 +1,5 @@
-//! Typical first mistakes on the command line: standard error names each one and the way out, and
-//! the exit code tells a wrong command from a failure. None of them does harm.
+//! Typical first mistakes on the command line: standard error names each one and its fix, and the
+//! exit code distinguishes a usage error from a failure. None of them does harm.
 
 use std::fs;
 use std::net::TcpListener;
@@ -118,7 +118,7 @@ fn at_a_server_that_refuses() {
 fn in_a_shell() {
     let cluster = Cluster::start(1);
     let shell = |lines: &[u8]| feed(&cluster.member(0).http, &["shell"], lines);
-    // A line that is no text affects none of the other lines.
+    // A line that is not valid UTF-8 does not affect the other lines.
     let (code, output, complaint) = shell(b"create /a x\ncreate /\xff\xfe y\nget /a\n");
     assert_eq!((code, &*output), (Some(1), "Created /a\nx\n"));
     assert!(complaint.contains("not valid UTF-8"), "{complaint}");

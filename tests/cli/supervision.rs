@@ -107,7 +107,8 @@ fn rows() -> Vec<Row> {
     let mut rows = Vec::new();
     for (turn, (event, modes)) in events.into_iter().enumerate() {
         for &has_terminal in modes {
-            // The three commands share their supervisor, so they take turns.
+            // The three commands share their supervision code, so each row uses only one of them,
+            // in rotation.
             let wrappers = [Wrapper::Lock, Wrapper::Elect, Wrapper::Take].into_iter();
             for (job, wrapper) in jobs.into_iter().zip(wrappers.cycle().skip(turn)) {
                 if job == Job::ReadsTerminal && !has_terminal {

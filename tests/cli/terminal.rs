@@ -41,7 +41,7 @@ struct Terminal {
 }
 
 impl Terminal {
-    /// Starts a shell at this server; its history file lies below `state`.
+    /// Starts a shell at this server; its history file is stored under `state`.
     fn open(server: &str, state: &Path) -> Self {
         let mut command = Command::new(binary());
         command
@@ -76,8 +76,8 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).expect("it reads");
     }
 
-    /// Waits until a text appears, drops the output up to its end, and returns what stood before
-    /// it. Returns `None` if it does not appear.
+    /// Waits until a text appears, drops the output up to its end, and returns what preceded it.
+    /// Returns `None` if it does not appear.
     fn appears(&mut self, text: &str, timeout: Duration) -> Option<String> {
         let until = Instant::now() + timeout;
         loop {
@@ -233,7 +233,7 @@ fn the_shells_keys() {
     assert_eq!(terminal.ends(), Some(0));
 }
 
-/// A terminal could take binary data for commands.
+/// A terminal could interpret binary data as control sequences.
 #[test]
 fn binary_data_is_kept_from_a_terminal() {
     let cluster = Cluster::start(1);
@@ -309,8 +309,8 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     let work = terminal.shows(".");
     terminal.press(CONTROL_Z);
     terminal.shows("Stopped");
-    // The shell goes on when its own child has stopped; the work may still read a key until it has
-    // too.
+    // The shell resumes as soon as its own child has stopped, but the worker may still read a key
+    // until it has stopped too.
     let state = || fs::read_to_string(format!("/proc/{work}/stat")).unwrap_or_default();
     wait_until("the work is stopped", state, |state| state.contains(") T "));
     terminal.press("fg\r");

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use super::commands::Line;
 
-/// The path of a file in a folder, as a command is told it.
+/// The path of a file in a folder, as a command-line argument.
 fn file_in(folder: &TempDir, name: &str) -> String {
     folder.path().join(name).display().to_string()
 }
@@ -84,7 +84,7 @@ fn an_editor_changes_what_it_has_seen() {
         let complaint = String::from_utf8(output.stderr).expect("text");
         (output.status.code(), complaint)
     };
-    // Editors end the last line.
+    // Editors add a final newline.
     assert_eq!(edit("echo 'sea otter' > \"$2\"").0, Some(0));
     assert_eq!(line.run(&["get", "/e"]), "sea otter\n");
     let (code, complaint) = edit("echo >> \"$2\"");
@@ -157,7 +157,7 @@ fn shells_complete_what_the_cluster_has() {
             .expect("it starts");
         String::from_utf8(output.stdout).expect("text")
     };
-    // Completion gives up without a word when the server is slow.
+    // Completion gives up silently when the server is slow.
     let from_cluster = |words: &[&str]| {
         wait_until(
             "something is completed",
@@ -228,7 +228,7 @@ fn small_things_of_every_day() {
     let full = line.fails(&["delete", "/config"], 1);
     assert!(full.contains("`deleteall /config`"), "{full}");
 
-    // The shell has the recipes too, and a command fails in JSON as it succeeds.
+    // The shell supports the recipes too, and with --json a failure is also printed as JSON.
     let (code, output, _) = line.feed(&["shell"], b"queue put jobs x\nqueue peek jobs\n");
     assert!(code == Some(0) && output.ends_with("\nx\n"), "{output}");
     let refused = line.says(&["cluster", "remove", "7", "--json"]).1;

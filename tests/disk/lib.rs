@@ -6,8 +6,8 @@
 //! `full`, `fails`, `fails-in NAME...` for writes that fail in folders with these names, or
 //! `bad-block INODE OFFSET` for a byte that `pread` cannot read. Anything else is a healthy disk.
 //!
-//! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could take (`unsynced`).
-//! With `OTTERKEEPER_BLOCKING_CALLS`, that file records the node's own file calls (`blocking`).
+//! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could lose (`unsynced`). With
+//! `OTTERKEEPER_BLOCKING_CALLS`, that file records the node's own file calls (`blocking`).
 //! `OTTERKEEPER_SYNC_US` adds a fixed latency to each sync, and costs a benchmark nothing else.
 #![cfg(target_os = "linux")]
 
@@ -26,7 +26,7 @@ use std::thread::sleep;
 
 use libc::{c_int, c_long, c_void, off64_t, size_t, ssize_t};
 
-/// What the disk does with a call: nothing, or an error of this number.
+/// The injected result of a call: success, or this errno.
 type Fault = Result<(), c_int>;
 
 static SWITCH: LazyLock<Option<OsString>> = LazyLock::new(|| env::var_os("OTTERKEEPER_DISK"));
@@ -40,7 +40,7 @@ thread_local! {
     static IS_OWN_CALL: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The library's own file calls come back to the functions here, and must meet no faults.
+/// The library's own file calls are intercepted here too, and must not get faults.
 fn own_calls<T>(calls: impl FnOnce() -> T) -> T {
     let before = IS_OWN_CALL.replace(true);
     let result = calls();
@@ -125,7 +125,7 @@ fn sync(call: c_long, file: c_int, hangs_in: &[&str]) -> c_int {
         "lies" => 0,
         _ => {
             unsynced::forget(file);
-            // SAFETY: the kernel checks the number of the file.
+            // SAFETY: the kernel validates the file descriptor.
             unsafe { libc::syscall(call, file) as c_int }
         }
     }
@@ -136,7 +136,7 @@ fn answer(fault: Fault, call: impl FnOnce() -> c_long) -> c_long {
     let Err(number) = fault else {
         return call();
     };
-    // SAFETY: each thread has its own place for the number of its last error.
+    // SAFETY: errno is thread-local.
     unsafe { *libc::__errno_location() = number };
     -1
 }

@@ -1,5 +1,5 @@
-//! The clients of the cluster: each one does its work again and again, and notes what it was told.
-//! `judge` compares that.
+//! The clients of the cluster: each one does its work again and again, and records the replies.
+//! `judge` checks those records.
 
 mod ours;
 
@@ -34,8 +34,7 @@ pub(super) const PARENTS: [&str; 8] = [
     "/jobs",
     "/jobs/entries",
 ];
-/// New registers take the place of the old ones after this time, so that their histories stay
-/// short.
+/// New registers replace the old ones after this time, so that their histories stay short.
 const PERIOD_US: u64 = 2_000_000;
 const REGISTERS: u64 = 3;
 const SESSION: Duration = Duration::from_secs(6);
@@ -63,15 +62,15 @@ pub(super) struct Held {
     pub(super) is_finished: bool,
 }
 
-/// What a client was told.
+/// What a client has observed.
 #[derive(Default)]
 pub(super) struct Notes {
     pub(super) calls: Vec<Call>,
     pub(super) put: Vec<Item>,
-    /// The items that this client has taken, and those of which it does not know.
+    /// The items that this client has taken, and those that it may have taken.
     pub(super) taken: Vec<String>,
     pub(super) perhaps_taken: Vec<String>,
-    /// How often it has counted under the lock, and how often perhaps.
+    /// How often it has incremented the counter under the lock, and how often it may have.
     pub(super) counted: u64,
     pub(super) perhaps_counted: u64,
     /// Its writes to the watched znode, and what its watches reported.
@@ -80,7 +79,7 @@ pub(super) struct Notes {
     /// The jobs that it has added, and those that it has held.
     pub(super) jobs: Vec<String>,
     pub(super) held: Vec<Held>,
-    /// What cannot be right at once, such as a request that never ends.
+    /// Violations that are evident immediately, such as a request that never ends.
     pub(super) wrong: Vec<String>,
     /// Requests with a reply, and without one.
     pub(super) replies: u64,
@@ -125,7 +124,7 @@ impl Worker {
             };
             self.notes.sessions += 1;
             let own = format!("/alive/{}-{}", self.number, self.notes.sessions);
-            // Whether it is there does not matter: it must be gone in the end.
+            // Ignore the result: the check is only that this znode is gone in the end.
             let _ = client.create(&own, b"", &EPHEMERAL).await;
             match work {
                 Work::Watch => self.watch(&client).await,
@@ -169,8 +168,8 @@ impl Worker {
             };
             self.note_call(called, colour, &text);
             if work == Work::Lock && colour == Colour::Unknown {
-                // The library's request to give the lock back may be lost too. The end of the
-                // session does it.
+                // The library's request to release the lock may be lost too, so end the session to
+                // release it.
                 return;
             }
             sleep(Duration::from_micros(self.rng.between(500, 5_000))).await;

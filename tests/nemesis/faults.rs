@@ -19,13 +19,13 @@ pub(super) enum Fault {
     Blackout,
     /// A member is stopped as an operator does, and started again.
     Restart,
-    /// A member stands still for a while.
+    /// A member is paused for a while.
     Pause,
     /// A member reaches no other one.
     Isolate,
-    /// A member is not heard by the others, but hears them.
+    /// A member's outgoing messages are lost, but it still receives.
     Mute,
-    /// A member hears nothing, but is heard.
+    /// A member's incoming messages are lost, but it can still send.
     Deafen,
     /// Two halves reach each other through one member alone.
     Bridge,
@@ -35,9 +35,9 @@ pub(super) enum Fault {
     SlowLinks,
     /// The date of a member jumps.
     Clock,
-    /// The disk of a member takes longer.
+    /// A member's disk becomes slow.
     SlowDisk,
-    /// The disk of a member takes nothing for a while.
+    /// A member's disk is full for a while.
     FullDisk,
     /// The disk of a member fails. The member ends, and is started again with a new one that has
     /// the same files.
@@ -53,7 +53,7 @@ pub(super) enum Fault {
     Learner,
     /// As `Learner`, but the learner is cut off for longer than a session.
     IsolateLearner,
-    /// The member of the lock's holder stands still for longer than a session.
+    /// The member of the lock's holder is paused for longer than a session.
     LongPause,
     /// The member of the lock's holder reaches no other one for longer than a session.
     LongIsolate,

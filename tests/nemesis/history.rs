@@ -51,7 +51,7 @@ impl History {
     pub(super) fn write(&self, file: &Path, title: &str) {
         let lanes = self.lanes.lock().expect("no thread panics with it");
         let data = json!({ "title": title, "lanes": *lanes }).to_string();
-        // Nothing in the data ends the script.
+        // Escape `<`, so that the data cannot close the page's script element.
         let data = data.replace('<', "\\u003c");
         let page = include_str!("picture.html").replace("\"DATA\"", &data);
         let folder = file.parent().expect("a file lies in a folder");

@@ -1,4 +1,4 @@
-//! Whether all that the clients were told can be true, and what is left in the end.
+//! Checks that the replies to all clients are consistent with each other and with the final tree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ pub(super) struct Remains {
     count: u64,
 }
 
-/// Everything that is wrong.
+/// Returns all violations.
 pub(super) fn judge(mut notes: Vec<Notes>, remains: &Remains) -> Vec<String> {
     let changes = Vec::from_iter(notes.iter().flat_map(|notes| notes.changes.clone()));
     let stretches = Vec::from_iter(notes.iter_mut().flat_map(|notes| notes.stretches.drain(..)));

@@ -1,4 +1,4 @@
-//! The network between the members: a relay before each of them.
+//! The network between the members: a relay in front of each of them.
 
 use core::time::Duration;
 use std::fs;
@@ -16,14 +16,14 @@ pub(crate) struct Links {
 }
 
 impl Links {
-    /// Opens a relay before each of these addresses.
+    /// Opens a relay in front of each of these addresses.
     pub(crate) fn open(members: &[String]) -> Self {
         let row = |_| members.iter().map(|_| Arc::default()).collect();
         let directions: Vec<Vec<Arc<Direction>>> = members.iter().map(row).collect();
         let open = |(to, target): (usize, &String)| {
             let directions = directions.clone();
             let relay = Relay::routed("127.0.0.1:0", target, move |near| {
-                // A member that has ended since is nowhere.
+                // The sender cannot be found if it has exited since it connected.
                 let from = sender(near, to)?;
                 Some([&directions[from][to], &directions[to][from]].map(Arc::clone))
             });

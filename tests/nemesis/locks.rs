@@ -125,7 +125,7 @@ impl Record {
         self.frozen.len() as u64
     }
 
-    /// Everything that is wrong with a run of this many seconds.
+    /// Returns all violations in a run of this many seconds.
     pub(super) fn judge(&self, seconds: u64) -> Vec<String> {
         let mut wrong = Vec::new();
         let holds = self.holds_while_running();

@@ -169,7 +169,7 @@ impl Machines {
         self.cluster().kill(member);
     }
 
-    /// Takes unsynced writes from the disk of a member that was killed, and returns how many.
+    /// Discards unsynced writes from the disk of a member that was killed, and returns how many.
     pub(super) fn cut_power(&self, member: usize, is_lost: impl FnMut() -> bool) -> u64 {
         let data = self.cluster().data(member);
         power::cut(&data, &self.unsynced(member), is_lost)

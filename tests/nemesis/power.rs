@@ -1,10 +1,10 @@
-//! A power cut: takes back writes that were not synced. `tests/disk/unsynced.rs` records them.
+//! A power cut: undoes writes that were not synced. `tests/disk/unsynced.rs` records them.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-/// Takes back the unsynced writes below `data` that `is_lost` picks. Returns how many.
+/// Undoes the unsynced writes below `data` that `is_lost` picks. Returns how many.
 pub(super) fn cut(data: &Path, journals: &Path, mut is_lost: impl FnMut() -> bool) -> u64 {
     let mut lost = 0;
     for path in files(data) {

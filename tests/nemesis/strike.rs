@@ -1,4 +1,4 @@
-//! Injects one fault, and repairs it after a while. Others may be under way meanwhile.
+//! Injects one fault, and repairs it after a while. Others may be in progress meanwhile.
 
 use core::time::Duration;
 use std::fs;
@@ -21,7 +21,7 @@ pub(super) struct Strike<'a> {
     pub(super) machines: &'a Machines,
     pub(super) contenders: &'a Mutex<Contenders>,
     pub(super) rng: Rng,
-    /// The unsynced writes that it took from disks.
+    /// The number of unsynced writes that it discarded.
     pub(super) lost_writes: u64,
 }
 
@@ -36,7 +36,8 @@ impl<'a> Strike<'a> {
             Fault::Mute => self.for_a_while(links.cut(|from, _| from == member)),
             Fault::Deafen => self.for_a_while(links.cut(|_, to| to == member)),
             Fault::Bridge => {
-                // The others in turn, so that no half is empty.
+                // Assign the other members to the halves alternately, so that neither half is
+                // empty.
                 let half = |other: usize| (other - usize::from(member < other)) % 2;
                 let is_cut = |from, to| from != member && to != member && half(from) != half(to);
                 self.for_a_while(links.cut(is_cut));
@@ -95,7 +96,7 @@ impl<'a> Strike<'a> {
     }
 
     fn cut_power(&mut self, members: &[usize]) {
-        // Healthy disks sync so soon that a cut would rarely find anything to take.
+        // Healthy disks sync so quickly that a power cut would rarely find unsynced writes.
         let machines = self.machines;
         members
             .iter()

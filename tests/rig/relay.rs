@@ -210,7 +210,7 @@ impl Relay {
         let Some(sockets) = self.sockets.lock().ok().and_then(|mut guard| guard.take()) else {
             return;
         };
-        // The listener ends with this connection.
+        // Connect once to wake the listener, which then exits.
         drop(TcpStream::connect(&self.address));
         for socket in sockets.iter().filter_map(Weak::upgrade) {
             let _ = socket.shutdown(Shutdown::Both);

@@ -1,4 +1,4 @@
-//! ZooKeeper's frames, written and read by hand, so that no codec of ours stands between a test and
+//! ZooKeeper's frames, written and read by hand, so that no codec of ours comes between a test and
 //! a server. It knows connections and values, not their meaning.
 
 use core::time::Duration;
@@ -89,7 +89,7 @@ impl Wire {
     }
 }
 
-/// A frame under construction. Texts are bytes, because clients also send bytes that are no text.
+/// A frame under construction. Strings are bytes, because clients also send invalid UTF-8.
 #[derive(Clone, Default)]
 pub struct Jute(pub Vec<u8>);
 

@@ -102,8 +102,8 @@ impl Server {
         (output.status.success(), printed.unwrap())
     }
 
-    /// Tries every door as a caller that is no administrator. Exactly those that give something in
-    /// `refused` must be shut.
+    /// Tries every route, four-letter word and operation as a non-administrator. Exactly those that
+    /// expose something in `refused` must be refused.
     #[track_caller]
     fn walk(&self, caller: &Caller, refused: &[Gives]) {
         let wrong = block_on(self.wrong_doors(caller, false, refused));
@@ -143,7 +143,7 @@ impl Server {
                 let should_open = may(gives) && (is_listed || is_admin);
                 check(&request, should_open, try_route(caller, &request).await);
             }
-            // A word carries no token or password, and has one port only.
+            // A four-letter word carries no token or password, and is served on only one port.
             if caller.token.or(caller.user).is_none() && caller.http == self.stranger.http {
                 let answer = caller.word(word).await;
                 let is_open = !answer.is_empty() && !answer.contains("is not executed");
@@ -374,7 +374,7 @@ fn the_manuals_command_protects_quotas() {
     ] {
         fails(args, "permission denied for");
     }
-    // The servers go on counting and enforcing.
+    // The servers keep counting and enforcing the quota.
     succeeds(&["quota", "set", "/app", "-N", "2", &auth]);
     succeeds(&["create", "/app/one"]);
     fails(&["create", "/app/two"], "would exceed a hard quota");

@@ -1,4 +1,4 @@
-//! The life of certificates: how they are made, checked, renewed, and what happens when they
+//! The lifecycle of certificates: how they are made, checked, renewed, and what happens when they
 //! expire.
 
 use std::fs;

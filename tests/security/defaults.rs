@@ -12,7 +12,7 @@ use crate::zookeeper::member_port::{STRANGER, ask_from};
 const ANN: &str = "--auth=digest:ann:secret";
 const SECRET: &str = "--member-secret=otter";
 
-/// Starts a member that takes its loopback address for one on the network.
+/// Starts a member that treats its loopback address as a network address.
 fn run_exposed(cluster: &mut Cluster, number: usize, flags: &[&str]) {
     let address = cluster.member(number).http.clone();
     cluster.member_mut(number).http = address.replace("127.0.0.1", "127.1");

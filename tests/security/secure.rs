@@ -48,7 +48,7 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     let (done, output) = credentials.run(&first, &["cluster", "remove", "3"]);
     assert!(done, "{output}");
 
-    // A server without the secret gets into the cluster by no way.
+    // A server without the secret cannot join the cluster in any way.
     cluster.kill(2);
     cluster.wipe(2, true);
     let flags = credentials.flags();
@@ -73,7 +73,7 @@ fn renewed_certificates_need_no_restart() {
     let credentials = Credentials::make("renewed");
     let cluster = Cluster::launch(1, &as_str(&credentials.flags()));
     credentials.wait(&cluster, 0);
-    // A certificate of another authority takes the place of the first.
+    // A certificate of another authority replaces the first.
     let other = Credentials::make("other");
     for name in ["1.pem", "1-key.pem"] {
         fs::copy(other.path(name), credentials.path(name)).expect("it can be replaced");

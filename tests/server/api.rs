@@ -19,7 +19,7 @@ fn ask(server: &str, line: &str, headers: &[&str], body: &[u8]) -> Reply {
     reply
 }
 
-/// Sends a request, and holds the answer against the description.
+/// Sends a request, and validates the response against the API's description.
 fn check(server: &str, request: &str, headers: &[&str], body: &[u8], code: u16) -> Reply {
     let answer = ask(server, request, headers, body);
     assert_eq!(answer.code, code, "{request}: {}", answer.body);
@@ -219,7 +219,7 @@ fn the_cluster_is_seen_and_changed() {
         leader.code == 200 && leader.json()["id"] == other + 1
     });
 
-    // What there is not.
+    // Requests for things that do not exist.
     for (request, code, part) in [
         ("GET /api/v1/nothing", 404, "NO_ROUTE"),
         ("GET /api/members", 404, "NO_ROUTE"),

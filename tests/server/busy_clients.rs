@@ -1,4 +1,4 @@
-//! Finding the client that hurts: `cluster top`, and what `doctor` reports of it.
+//! Finding the client that causes the load: `cluster top`, and what `doctor` reports of it.
 
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::{Cluster, http, wait_until};

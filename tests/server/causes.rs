@@ -1,4 +1,4 @@
-//! A refusal names its real cause, on every interface that has room for a sentence.
+//! A refusal names its real cause, on every interface that can carry a message.
 
 use std::fs;
 use std::net::TcpStream;

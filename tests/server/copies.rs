@@ -17,7 +17,7 @@ pub(crate) fn two_old_copies() -> Cluster {
     (0..2).for_each(|number| cluster.run(number));
     cluster.wait_all();
     cluster.command(2, "create /later");
-    // Members share what was acknowledged in their pings, and show nothing of it.
+    // Wait for the members' pings to spread what was acknowledged. No status shows when they have.
     sleep(Duration::from_secs(3));
     (0..2).for_each(|number| cluster.kill(number));
     for (number, put_back) in images.iter().enumerate() {
@@ -125,7 +125,7 @@ fn an_old_copy_of_a_sole_voter_stays_marked_and_keeps_its_writes() {
     for _ in 0..5 {
         cluster.command(0, "put /later yes");
     }
-    // Members share what was acknowledged in their pings, and show nothing of it.
+    // Wait for the members' pings to spread what was acknowledged. No status shows when they have.
     sleep(Duration::from_secs(3));
     cluster.kill(0);
     put_back();

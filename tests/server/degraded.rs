@@ -55,7 +55,7 @@ fn a_broken_link_between_followers_is_named_and_counted_everywhere() {
     let tolerance = || metric(&cluster.member(leader).http, "failure_tolerance");
     wait_for_finding(&servers, &["ok", "can tolerate losing 1 more"]);
     wait_until("one voter can fail", tolerance, |count| *count == Some(1));
-    // A brief trouble right after a member's start is put down to that start.
+    // A brief trouble right after a member's start is attributed to that start.
     let report = || ask(&cluster.member(leader).http, "/api/v1/cluster");
     wait_until("the start is over", report, |report| {
         (0..3).all(|at| report["members"][at]["report"]["uptime_ms"].as_u64() > Some(5_000))

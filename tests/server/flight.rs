@@ -22,7 +22,7 @@ const MOST: usize = 2_000_000;
 const PASSWORD: &str = "correct-horse-battery";
 const PAYLOAD: &str = "what-only-the-client-knows";
 
-/// Starts a load that ends with the result.
+/// Starts a load that runs until the returned value is dropped.
 fn load(cluster: &Cluster) -> Process {
     let mut bench = Command::new(binary());
     bench.args(["bench", "--zk", &cluster.zk_hosts()]);
@@ -110,8 +110,8 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
         .find_map(elected)
         .expect("one was elected");
     assert_eq!(elected, id(new));
-    // A death is dated by the last message that any member took. A busy follower may take that
-    // after the other one has seen its link close, so the election can begin first.
+    // A crash is dated by the last message that any member received. A busy follower may receive
+    // that after the other one has seen its link close, so the election can start first.
     let asks = |event: &&SimEvent| {
         matches!(
             &event.what,
@@ -127,7 +127,7 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     };
     let asked = events.iter().find(asks).expect("the reason is recorded");
 
-    // The moment before, forth and back.
+    // Seek to the moment before, once forwards and once backwards.
     for _ in 0..2 {
         recording.go_to_event(died.number.min(asked.number) - 1);
         assert_eq!(leader(&recording), Some(id(old)));

@@ -1,4 +1,5 @@
-//! What one member tells of the whole cluster: states, elections, figures, sessions and watches.
+//! What one member reports about the whole cluster: states, elections, metrics, sessions and
+//! watches.
 
 use core::time::Duration;
 use std::io::{BufRead, BufReader};
@@ -32,7 +33,7 @@ pub(crate) fn list<'a>(json: &'a Value, key: &str) -> &'a [Value] {
     json[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The states of the members that a server shows, in the order of their numbers.
+/// The states of the members that a server shows, in the order of their IDs.
 fn states(cluster: &Value) -> Vec<&str> {
     let members = list(cluster, "members").iter();
     members
@@ -258,7 +259,7 @@ fn metrics_follow_a_load() {
         (&metrics["id"], &metrics["every_s"]),
         (&json!(1), &json!(10))
     );
-    // Each member takes its first figures by its own clock.
+    // Each member takes its first sample of metrics by its own clock.
     let idle = wait_until(
         "the second member has figures",
         || ask(&first, "/api/v1/figures?member=2"),

@@ -15,7 +15,7 @@ const AUTO_JOIN: [&str; 3] = [
     "--replace-after-ms=2000",
     "--member-secret=otter",
 ];
-/// Long enough for several greetings, and for a member to count as silent.
+/// Long enough for several handshakes, and for a member to count as silent.
 const A_WHILE: Duration = Duration::from_secs(3);
 
 fn status(cluster: &Cluster, number: usize) -> Value {
@@ -96,7 +96,7 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
 #[test]
 fn an_empty_server_does_not_displace_a_member_that_runs() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
-    // An empty server does not greet the member with its own number.
+    // An empty server does not contact the member that has its own ID.
     let id = (cluster.wait_for_leader() as u64 + 1) % 3 + 1;
     let before = status(&cluster, 2)["configuration"].clone();
     let (data, flags) = (cluster.folder().join("twin"), AUTO_JOIN.map(str::to_owned));

@@ -74,7 +74,7 @@ fn members_come_and_go() {
     says(&cluster, &["remove", &number], Err("is not a member"));
     has(&cluster, rest[0], "/four");
 
-    // With a new disk it comes back under its old number.
+    // With a new disk it comes back under its old ID.
     cluster.kill(leader);
     cluster.wipe(leader, true);
     cluster.run(leader);
@@ -100,7 +100,8 @@ fn a_lost_disk_waits_until_it_is_swapped_in() {
         &["replace", "2"],
         Err("member 2 is still running"),
     );
-    // The other members connect to the lowest number, and the highest connects to the others.
+    // The other members dial the member with the lowest ID, and the one with the highest dials the
+    // others.
     cluster.kill(0);
     cluster.wipe(0, false);
     wait_for_leader(&cluster, &[1, 2]);
@@ -132,7 +133,7 @@ fn a_lost_disk_waits_until_it_is_swapped_in() {
     cluster.wait(2);
 }
 
-/// Of three members one is lost, and the operator types the number of another one.
+/// Of three members one is lost, and the operator types the ID of another one.
 #[test]
 fn a_change_needs_a_majority_of_the_new_voters() {
     let superuser = ["--super-digest", "super:8lfpZz8caX8X0dHQO/4ZwlfgMEE="];
@@ -184,7 +185,8 @@ fn an_old_copy_of_the_data_is_refused() {
         assert!(written.status.success(), "{written:?}");
     }
     has(&cluster, member, "/two");
-    // Members report acknowledged entries in their pings, once a second, and show nothing of it.
+    // Wait for the members' pings, once per second, to spread what was acknowledged. No status
+    // shows when they have.
     sleep(Duration::from_secs(3));
     cluster.kill(member);
     cluster.kill(leader);
@@ -225,7 +227,7 @@ fn all_members_move_to_new_addresses() {
 }
 
 /// A member that is removed while it is away learns of it when it comes back, however late. The
-/// member with the highest number connects to the others; the others connected to the one with the
+/// member with the highest ID connects to the others; the others connected to the one with the
 /// lowest, and have forgotten it.
 #[test]
 fn a_member_removed_while_away_hears_of_it_later() {

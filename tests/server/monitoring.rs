@@ -201,7 +201,7 @@ fn a_cluster_that_loses_members_alerts() {
     cluster.use_default_timers();
     cluster.run_all();
     cluster.wait_all();
-    // So few entries behind are soon reached.
+    // Lower the alert's lag threshold, so that the test reaches it quickly.
     let prometheus = Prometheus::start_with(&cluster, &[("> 10000", "> 500")]);
     let server = &cluster.member(0).http;
     run(server, &["create", "/app"]);
@@ -272,7 +272,7 @@ fn a_server_that_runs_short_alerts() {
 
     let connect = |_| {
         let mut stream = TcpStream::connect(&zk).expect("the port is open");
-        // A client that is turned away may be gone already.
+        // A client that is rejected may be gone already.
         let _ = stream.write_all(&hello(0, 1_000));
         stream
     };
@@ -416,7 +416,7 @@ fn the_audit_log_has_each_change_and_its_author() {
         assert!(line.ends_with(expected), "{lines}");
     }
 
-    // A program that moves old logs away tells the server so.
+    // Log rotation moves the old log away, and then signals the server.
     fs::rename(&log, &old).unwrap();
     signal(cluster.process(0), Signal::HUP);
     let write = || {

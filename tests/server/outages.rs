@@ -5,7 +5,8 @@ use otterkeeper_tests::process::{Cluster, http, metric};
 
 const CREATE: i32 = 1;
 
-/// Two members, of which the first gets the clients. A loaded machine is to end no grace period.
+/// Two members, of which the first gets the clients. The limits are long, so that a loaded machine
+/// cannot use up a grace period.
 fn pair(grace: &str) -> Cluster {
     Cluster::start_with(2, &["--session-max-ms=600000", grace])
 }

@@ -185,7 +185,7 @@ fn sessions(zk: &str) {
         &format!("{session} 00000010 {password}"),
     );
     assert!(first.is_closed());
-    // A closed session has ended for good.
+    // A closed session has ended permanently.
     check(
         &second.ask("00000008 00000006 fffffff5"),
         "00000006 * 00000000",

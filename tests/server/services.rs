@@ -43,7 +43,7 @@ fn a_semaphore_admits_its_limit_in_order_of_arrival() {
             ));
             wait_for_children(&client, "/s", count).await;
         }
-        // Not the nearest predecessor leaves, but the oldest.
+        // The oldest holder releases, not the waiter's nearest predecessor.
         for next in waiting {
             assert!(!next.is_finished());
             holders.remove(0).release().await.unwrap();

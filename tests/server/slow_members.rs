@@ -1,4 +1,4 @@
-//! A membership change lasts until it is met or cancelled, and slow disks do not defeat it.
+//! A membership change lasts until it completes or is cancelled, and slow disks do not defeat it.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! What happens around a server and must not end or stop it: a log that takes no lines, signals,
+//! What happens around a server and must not end or stop it: a log that cannot be written, signals,
 //! more clients than there are open files.
 
 use core::time::Duration;
@@ -47,7 +47,7 @@ fn a_log_that_takes_no_lines_ends_no_server() {
     drop(reader);
     logging_to(writer).stop(0);
 
-    // The reader of this pipe takes nothing, and the pipe is full from the start.
+    // The reader of this pipe reads nothing, and the pipe is full from the start.
     let (_reader, mut writer) = io::pipe().unwrap();
     ioctl_fionbio(&writer, true).unwrap();
     while writer.write(b"\n").is_ok() {}
@@ -86,7 +86,7 @@ fn the_log_names_clients_that_are_cut_off() {
         let mut client = TcpStream::connect(&server.zk).unwrap();
         client.write_all(packets).unwrap();
         let address = client.local_addr().unwrap();
-        // What lies unread at the server resets the connection.
+        // Unread input at the server makes it reset the connection.
         let _ = client.read_to_end(&mut Vec::new());
         format!("closed the connection from {address}: ")
     };
@@ -117,7 +117,7 @@ fn a_thousand_clients_take_nothing_from_members_and_monitoring() {
     let (zk, http_port) = (cluster.member(0).zk.clone(), cluster.member(0).http.clone());
     let connect = |_| {
         let mut stream = TcpStream::connect(&zk).expect("the port is open");
-        // A client that is turned away may be gone already.
+        // A client that is rejected may be gone already.
         let _ = stream.write_all(&hello(0, 30_000));
         stream
     };
@@ -145,7 +145,7 @@ fn a_thousand_clients_take_nothing_from_members_and_monitoring() {
     drop(clients);
 }
 
-/// A small file system in memory, which goes with this value.
+/// A small file system in memory, which is unmounted on drop.
 struct SmallDisk(TempDir);
 
 impl SmallDisk {
@@ -165,7 +165,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // A mount that stays is no reason to fail.
+        // A failure to unmount must not fail the test.
         let _ = Command::new("umount").arg(self.0.path()).status();
     }
 }

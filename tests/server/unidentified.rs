@@ -36,7 +36,7 @@ fn the_oldest_of_too_many_is_dropped() {
     }
     let is_oldest_closed = || is_closed(&stalled[0]);
     wait_until("the oldest is closed", is_oldest_closed, |closed| *closed);
-    // A request that has arrived whole passes all that wait.
+    // A request that has arrived completely overtakes all waiting connections.
     let dropped = metric(&server.http, DROPPED).unwrap();
     assert!((1..200).contains(&dropped), "{dropped}");
 }

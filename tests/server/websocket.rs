@@ -20,9 +20,9 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 /// How long an answer may take.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// After this long without a message, no message is under way.
+/// After this long without a message, no message is in flight.
 const QUIET: Duration = Duration::from_millis(100);
-/// The page shows this number for every time.
+/// The page shows this number in place of every timestamp.
 const MOMENT: u64 = 1_800_000_000_000;
 
 /// A line of an example that is sent, and the lines that answer it, each with its connection.
@@ -97,7 +97,7 @@ fn requests_may_follow_at_once_and_last_words_arrive() {
     let opened: Value = serde_json::from_str(first.read().unwrap().to_text().unwrap()).unwrap();
     let (session, password) = (&opened["ok"]["session"], &opened["ok"]["password"]);
 
-    // The session moves while requests are under way, and further ones lie unread.
+    // The session moves while some requests are in flight, and others are still unread.
     let mut second = open();
     let resume = format!(
         r#"{{"id": 1, "op": "connect", "timeout_ms": 10000, "session": {session}, "password": {password}}}"#
@@ -271,7 +271,7 @@ impl Run {
     }
 
     /// At least this many lines and those right after them, sorted by connection, because the order
-    /// between two connections is open.
+    /// between two connections is unspecified.
     fn hear(&mut self, count: usize) -> Vec<(u32, String)> {
         let until = Instant::now() + WAIT_TIMEOUT;
         let mut heard = Vec::new();

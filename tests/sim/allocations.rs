@@ -8,7 +8,7 @@ use otterkeeper_core::request::{CreateMode, Op, Request};
 use otterkeeper_node::internal::test_cluster::TestCluster;
 use otterkeeper_tests::counting::allocations;
 
-/// Clients of each member, and requests that each has under way.
+/// Clients of each member, and requests that each has in flight.
 const CLIENTS: u64 = 20;
 const WINDOW: usize = 16;
 const ZNODES: usize = 100;

@@ -18,7 +18,8 @@ use super::script::as_shipped;
 
 const MARK: &str = "# The search starts here.";
 
-/// A hard moment: its script, the lines that set it going, and the requests that may come.
+/// A difficult starting point: its script, the lines that trigger it, and the requests that may
+/// follow.
 struct Moment {
     script: &'static str,
     then: &'static [&'static str],

@@ -1,4 +1,5 @@
-//! Whole lives of clusters, from empty disks on. `OTTERKEEPER_SEED=7` runs one and prints its log.
+//! Whole lifecycles of clusters, starting with empty disks. `OTTERKEEPER_SEED=7` runs one and
+//! prints its log.
 
 use std::collections::BTreeSet;
 
@@ -6,10 +7,11 @@ use otterkeeper_core::sim::swarm::simulate_lifecycle;
 
 use super::swarm::setting;
 
-/// How many lives run by default. From this many on, each of [`EPISODES`] must have come up.
+/// How many lifecycles run by default. From this many on, each of [`EPISODES`] must have come up.
 const LIFECYCLES: u64 = 200;
 
-/// The hunts for planted bugs go straight to these episodes, so lives must draw them too.
+/// The hunts for planted bugs go straight to these episodes, so random lifecycles must draw them
+/// too.
 const EPISODES: &[&str] = &[
     "mirrored",
     "nobody gets through",

@@ -2,7 +2,7 @@
 //! run of a real sequential object, and half of these were changed afterwards in one place. The
 //! object is a small tree, whose parents, children and ends this file specifies in full. The end of
 //! an expirable znode is an operation of its own there, which never returns. Runs of the swarm that
-//! are judged on their way are also compared with the same runs judged at their end.
+//! are judged incrementally are also compared with the same runs judged at their end.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use stateright::semantics::{ConsistencyTester, LinearizabilityTester, Sequential
 const HISTORIES: u64 = 6_000;
 const THREADS: u64 = 3;
 
-/// The parent of each key: two keys lie below the root, one below the first of them, and one below
+/// The parent of each key: two keys are below the root, one below the first of them, and one below
 /// that one.
 const PARENTS: [Option<usize>; 4] = [None, None, Some(0), Some(2)];
 
@@ -176,7 +176,8 @@ impl Keeper {
     }
 }
 
-/// One operation of one thread: the places of its call and return among the events, and its answer.
+/// One operation of one thread: the positions of its call and return among the events, and its
+/// answer.
 #[derive(Clone, Debug)]
 struct Done<Op, Ret> {
     thread: u64,
@@ -616,7 +617,7 @@ fn swap_moments<Op, Ret>(rng: &mut Rng, operations: &mut [Done<Op, Ret>]) {
     core::mem::swap(&mut first.returned, &mut second.returned);
 }
 
-/// Runs of the swarm, with and without bugs that show in the order, that go on after the first
+/// Runs of the swarm, with and without bugs that show in the order, that continue after the first
 /// violation.
 #[test]
 fn a_run_judged_on_its_way_is_judged_as_at_its_end() {
@@ -647,7 +648,7 @@ fn a_run_judged_on_its_way_is_judged_as_at_its_end() {
             (Judgement::Order { .. }, Judgement::Order { .. }) => orders += 1,
             (Judgement::Broken { .. }, Judgement::Broken { .. }) => broken += 1,
             (Judgement::Undecided, _) => undecided += 1,
-            // Answers that come too late for their place to be looked for are left out on the way.
+            // Incremental judging skips replies that arrive after their window was closed.
             (Judgement::Order { unchecked, .. }, Judgement::Broken { .. }) if 0 < unchecked => {
                 undecided += 1;
             }

@@ -31,7 +31,7 @@ const TIMEOUT: Span = Span::from_ms(4_000);
 struct World {
     sim: Sim,
     rng: Rng,
-    /// When each paused client goes on.
+    /// When each paused client resumes.
     paused: BTreeMap<ClientId, Time>,
     /// When each member that the test cut off is connected again.
     cut_off: BTreeMap<NodeId, Time>,
@@ -108,7 +108,7 @@ impl World {
             .collect()
     }
 
-    /// Runs until a recipe of this client says something that `is` takes.
+    /// Runs until a recipe of this client emits an event that satisfies `is`.
     fn await_told(&mut self, client: ClientId, is: impl Fn(&RecipeEvent) -> bool) -> RecipeEvent {
         let limit = self.sim.now() + Span::from_ms(60_000);
         loop {
@@ -129,7 +129,7 @@ impl World {
         self.sim.run_until(until, u64::MAX);
     }
 
-    /// A message under way that `is` takes; runs until there is one.
+    /// Runs until a message in flight satisfies `is`, and returns it.
     fn flight(&mut self, is: impl Fn(&Packet) -> bool) -> FlightId {
         for _ in 0..100_000 {
             if let Some(flight) = self.sim.packets().find(|flight| is(flight)) {
@@ -191,7 +191,7 @@ fn heal(world: &mut World) {
     }
 }
 
-/// Enough seeds for every mishap to meet every recipe.
+/// Enough seeds for every fault to meet every recipe.
 fn seeds() -> u64 {
     let seeds = std::env::var("OTTERKEEPER_SEEDS").ok();
     let seeds: Option<u64> = seeds.and_then(|seeds| seeds.parse().ok());

@@ -57,7 +57,7 @@ fn seeds() {
         }
     });
     // Any change of the core redraws the runs, and the rarest combinations come up in one seed of
-    // 200. So the fixed seeds go on until each has been reached.
+    // 200. So the fixed seeds continue until each has been reached.
     let are_fixed = from == 1 && count >= SEEDS && options.profile == Profile::Mixed;
     let mut next = from + count;
     while are_fixed && next < MOST_SEEDS && tally.lacks_something() {

@@ -1,4 +1,4 @@
-//! Backups and their relatives: through pipes, private, and on a schedule.
+//! Backups and related commands: through pipes, with private permissions, and on a schedule.
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;

@@ -1,4 +1,4 @@
-//! A server whose disk stands still accepts a limited number of bytes of writes. Later writes of
+//! A server whose disk is stalled accepts a limited number of bytes of writes. Later writes of
 //! ZooKeeper's clients wait in their connections, and those in JSON are told that the server is
 //! busy. All succeed once the disk moves again. The server is real except for its disk, which
 //! reports nothing while it is held.

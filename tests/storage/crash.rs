@@ -186,7 +186,7 @@ fn snapshot(rng: &mut Rng, last: LogId) -> Vec<SavePart> {
     (0..count).map(part).collect()
 }
 
-/// The course of one life of a member.
+/// The plan for one run of a member, from start to crash.
 #[derive(Clone, Copy)]
 struct Run {
     writes: usize,
@@ -290,7 +290,7 @@ impl Member {
                 return Ok(());
             }
         }
-        // Some lives end with an orderly stop, which the power may cut short too.
+        // Some runs end with an orderly stop, which the power may cut short too.
         if !run.reports_early && below(&mut self.rng, 3) == 0 && wal.seal().is_ok() {
             self.possible = vec![self.model.clone()];
         }
@@ -308,7 +308,7 @@ impl Member {
     }
 }
 
-/// Three lives. The first two end at an operation drawn from the seed, or at `stop`. Some end by a
+/// Three runs. The first two end at an operation drawn from the seed, or at `stop`. Some end by a
 /// failed sync, and after some the machine runs on and starts the program again.
 fn three_runs(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, String> {
     let mut member = Member::new(seed);
@@ -730,7 +730,7 @@ fn client_data_cannot_pass_for_a_group() {
 }
 
 /// Two unsynced groups are both damaged. The next write fills exactly the place of the first group;
-/// the second one must not be taken for the torn tail of another crash.
+/// the second one must not be mistaken for the torn tail of another crash.
 #[test]
 fn a_torn_tail_is_told_once() {
     use otterkeeper_server::storage::files::{File, Files};

@@ -32,8 +32,8 @@ fn one_directory_makes_a_new_cluster() {
     ]);
     let third = address(&cluster, 2);
     does(&["sync", "--server", &third]);
-    // The write may have been committed without the disk of this member, which has it after an
-    // orderly stop.
+    // The write may have been committed without this member's disk. An orderly stop makes sure that
+    // the disk has it.
     cluster.stop(0);
     cluster.kill(1);
     cluster.wipe(1, true);

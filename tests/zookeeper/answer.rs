@@ -1,6 +1,6 @@
 //! Parses a server's frame far enough to tell zxids, session ids and times from the rest. Every
-//! byte of the frame ends up in some part; bytes that the parser does not understand are a part as
-//! they stand.
+//! byte of the frame ends up in some part; bytes that the parser does not understand are a part of
+//! their own, unchanged.
 
 use core::fmt;
 

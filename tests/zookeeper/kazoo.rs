@@ -208,7 +208,7 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
     assert!(permit().await.unwrap().is_none());
     kazoo.release("Lock", "/lock");
 
-    // kazoo's party leaves as soon as it has entered, and takes `ready` with it.
+    // kazoo's party leaves as soon as it has entered, and deletes `ready`.
     for _ in 0..5 {
         let mut party = client.start(DoubleBarrier::new("/barrier", 2, unique(), Bytes::new()));
         party.send(DoubleBarrier::enter);

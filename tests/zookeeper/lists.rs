@@ -1,5 +1,5 @@
-//! A list of children is encoded beside the steps, in or right after a step if it sets a watch, or
-//! on another thread if it is long. All of them give the same bytes.
+//! A list of children is encoded outside a step, in or right after a step if it sets a watch, or on
+//! another thread if it is long. All of them give the same bytes.
 
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::Cluster;

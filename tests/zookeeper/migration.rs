@@ -1,5 +1,5 @@
-//! The way from ZooKeeper and back: its files and its settings are taken over, running servers are
-//! copied, and they open what is exported.
+//! Migration from ZooKeeper and back: its files and its settings are taken over, running servers
+//! are copied, and they open what is exported.
 
 mod incomplete;
 mod mirror;

@@ -471,7 +471,7 @@ fn trap_20_null_data_stays_null() {
 
 #[test]
 fn trap_23_times_are_the_same_on_every_member() {
-    /// The place of ctime and mtime: after the header of a reply and two zxids.
+    /// The position of ctime and mtime: after the header of a reply and two zxids.
     const TIMES: core::ops::Range<usize> = 32..48;
     let cluster = Cluster::start(3);
     let mut clients = [0, 1, 2].map(|at| Client::new(&cluster.member(at).zk));

@@ -33,7 +33,7 @@ impl State {
     fn parse(stat: &str) -> Self {
         match stat.rsplit_once(") ").map(|(_, fields)| &fields[..1]) {
             None | Some("Z" | "X") => Self::Gone,
-            // One that waits for the disk stops before it runs again.
+            // A process in disk wait (`D`) handles a pending stop before it runs again.
             Some("T" | "D") => Self::Stopped,
             Some(_) => Self::Running,
         }
@@ -269,7 +269,7 @@ impl Scene {
         self.wait_until_gone("wrapper");
     }
 
-    /// The wrapper's exit code, if the script around it has gone on.
+    /// The wrapper's exit code, if the script around it has continued.
     pub(super) fn code_in_next_step(&self) -> Option<u8> {
         self.wait_until_gone("shell");
         self.read("next-step").parse().ok()

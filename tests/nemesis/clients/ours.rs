@@ -85,7 +85,7 @@ impl Worker {
                 is_watching = added.await.is_ok();
             }
             match timeout(LOOK_EVERY, events.next_event()).await {
-                // An event without a zxid only sums up the gap that is announced next.
+                // An event without a zxid only summarises the gap that is announced next.
                 Ok(Some(SessionEvent::Watch(event))) if event.zxid.0 != 0 => {
                     stretch.events.push(event.zxid.0);
                 }

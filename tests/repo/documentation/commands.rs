@@ -43,8 +43,8 @@ const EXIT_AFTER_WORLD: &str = r#"{
     };
 }"#;
 
-/// Takes the place of a program and writes down how it was called: the variables of this project,
-/// the name, and the arguments, separated by the character 31, one call a line.
+/// Replaces a program and records how it was called: the variables of this project, the name, and
+/// the arguments, separated by the character 31, one call a line.
 const RECORDER: &str = r#"#!/bin/bash
 printf '%s\x1f' "${!OTTERKEEPER_*}" "${0##*/}" "$@" >> "$CALLS"
 echo >> "$CALLS"
@@ -268,7 +268,8 @@ impl Reader {
     }
 }
 
-/// Commands that run until Ctrl-C get one after a while; `timeout` says 124 if they still ran.
+/// Sends Ctrl-C after a while to commands that run until then. `timeout` exits with 124 if they
+/// were still running.
 fn interrupted(text: &str) -> String {
     let lines = text.lines().map(|line| match line.split_once(" # ") {
         Some((command, comment)) if comment.ends_with(UNTIL_STOPPED) => {
@@ -310,7 +311,7 @@ fn calls(folder: &Path, text: &str) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// Whether the program takes these arguments.
+/// Whether the program accepts these arguments.
 fn understood(call: &[String]) -> Result<(), String> {
     let [variables, program, arguments @ ..] = call else {
         return Err("nothing was called".into());

@@ -42,12 +42,12 @@ impl Page {
         below.display().to_string()
     }
 
-    /// The elements of the page, each with its place in the text.
+    /// The elements of the page, each with its position in the text.
     fn events(&self) -> impl Iterator<Item = (Event<'_>, Range<usize>)> {
         Parser::new_ext(&self.text, Options::ENABLE_TABLES).into_offset_iter()
     }
 
-    /// Each heading's anchor and place.
+    /// Each heading's anchor and position.
     fn headings(&self) -> impl Iterator<Item = (String, Range<usize>)> {
         self.events()
             .filter(|(event, _)| matches!(event, Event::Start(Tag::Heading { .. })))
@@ -105,7 +105,7 @@ impl Page {
         })
     }
 
-    /// What stands between backticks.
+    /// The inline code spans.
     pub(super) fn inline_code(&self) -> Vec<String> {
         let code = self.events().filter_map(|(event, _)| match event {
             Event::Code(code) => Some(code.into_string()),

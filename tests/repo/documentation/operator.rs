@@ -36,7 +36,7 @@ pub(crate) fn host(machine: Machine) -> String {
 
 pub(crate) struct Operator {
     members: BTreeMap<Machine, Process>,
-    /// What stands for each address of the manual.
+    /// The test's replacement for each address in the manual.
     addresses: Vec<(String, String)>,
     /// The variables of every shell.
     pub(crate) variables: Vec<(&'static str, String)>,
@@ -202,7 +202,7 @@ impl Operator {
         }
     }
 
-    /// Kills a server, and takes its disk.
+    /// Kills a server, and deletes its disk.
     pub(crate) fn lose(&mut self, machine: Machine) {
         self.members.remove(&machine);
         fs::remove_dir_all(self.on(machine, "/var/lib/otterkeeper/data")).expect("it had a disk");

@@ -32,7 +32,8 @@ const FOLLOWED: [&str; 15] = [
 #[test]
 fn every_runbook_is_followed() {
     let sections: BTreeSet<String> = runbooks().map(|block| block.section).collect();
-    // The last release has fewer. A test fails if the section that it follows is missing.
+    // The last release's manual has fewer sections. A test fails if the section that it follows is
+    // missing.
     assert!(
         sections.is_subset(&FOLLOWED.map(str::to_owned).into()),
         "{sections:?}"

@@ -49,7 +49,7 @@ const BOUNDARIES: &[Boundary] = &[
     },
 ];
 
-/// What would make the core depend on its host or on accident.
+/// What would make the core depend on its host or on chance.
 const FORBIDDEN_IN_CORE: &[(&str, &str)] = &[
     (
         "HashMap",

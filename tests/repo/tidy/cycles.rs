@@ -78,7 +78,7 @@ fn home<'a>(files: &'a Crate, path: &str) -> Option<&'a str> {
         .map(|(module, _)| module.as_str())
 }
 
-/// The shortest way from `start` back to it, with `start` at both ends.
+/// The shortest path from `start` back to it, with `start` at both ends.
 fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     let mut seen = BTreeSet::new();
     let mut ways = VecDeque::from([vec![start]]);

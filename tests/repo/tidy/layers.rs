@@ -9,9 +9,9 @@ use super::rule::{Complaint, Trial, assert_holds, complaint};
 /// Where rooms nest, the longest one counts.
 #[rustfmt::skip] // One line a room.
 const ROOMS: &[(&str, &str)] = &[
-    // Small tools.
+    // Basic utilities.
     ("base", ""),
-    // What every layer speaks of.
+    // The types that all layers share.
     ("request", "base"),
     ("members", "base"),
     ("config", "base members request"),
@@ -27,7 +27,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("service::stored", "base request"),
     ("service::command", "base request members service::stored"),
     ("service::machine", "base config request members service"),
-    // Bytes of all of these.
+    // The encodings of all of these.
     ("wire::message", "base raft::message raft::storage"),
     ("wire", "base config request members raft::message raft::storage service"),
     // Flow control around a node.

@@ -118,7 +118,7 @@ fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
-/// What lies untracked at the top of a clone, such as a log or an editor's settings. Without git,
+/// Untracked files at the top of a clone, such as a log or an editor's settings. Without git,
 /// nothing is excused.
 fn strays() -> BTreeSet<String> {
     let mut git = Command::new("git");

@@ -2,7 +2,7 @@
 //! These lists are written by hand and never generated from the server's table, so that a mistake
 //! in either shows.
 
-/// What a door gives to whoever passes it.
+/// What a route, four-letter word or operation exposes to a caller that it admits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Gives {
     /// Nothing, even without a client certificate.

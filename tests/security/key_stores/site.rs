@@ -13,7 +13,7 @@ pub(crate) const JKS: &str = "ssl.keyStore.location=own.jks\nssl.keyStore.passwo
                               ssl.trustStore.location=trust.jks\nssl.trustStore.password=hush-trust\n";
 pub(crate) const PKCS12: &str = "ssl.keyStore.location=own.p12\nssl.keyStore.passwordPath=password\n\
                                  ssl.trustStore.location=trust.p12\nssl.trustStore.password=hush-trust\n";
-/// Ways in, for `knock.py`. The stores trust ann, and not the stranger.
+/// The ways to connect, for `knock.py`. The stores trust ann, and not the stranger.
 pub(crate) const TRANSPORTS: &str = "plain tls ann stranger";
 
 /// Besides the files of `make.sh` it has `other.pem`, another authority, which has issued `N.pem`
@@ -101,7 +101,7 @@ impl Site {
         });
     }
 
-    /// Those of the ways that get in at this address. Both lists have blanks between their items.
+    /// Those of `ways` that are admitted at this address. Both lists are space-separated.
     #[track_caller]
     pub(crate) fn admitted(&self, address: &str, ways: &str) -> String {
         let mut knock = python("security/key_stores/knock.py");

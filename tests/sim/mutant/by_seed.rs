@@ -146,7 +146,7 @@ const IN_A_LIFECYCLE: Hunts<Episode> = &[
     (Flaw::ClusterForgotten, Episode::Disaster, Property::OneHistory),
     (Flaw::WritesWithoutDirectory, Episode::LostDirectory, Property::NoLostWrite),
     (Flaw::CorruptMemoryServes, Episode::CorruptMemory, Property::StateMachineSafety),
-    // Fault phases find these too. Here they prove that a life exercises the same checks.
+    // Fault phases find these too. Here they prove that a lifecycle run exercises the same checks.
     (Flaw::ServesWithoutLease, Episode::Laggards, Property::OneHolder),
     (Flaw::SessionsSurviveRestore, Episode::Disaster, Property::NoSessionOutlivesHistory),
     (Flaw::ReplaysFromClientZxid, Episode::LeaderCutOff, Property::NoEventTwice),
@@ -263,7 +263,8 @@ fn the_swarm_catches_many_bugs_that_have_a_story() {
         println!("no whole seed catches these bugs: {left:?}");
         return;
     }
-    // All bugs meet a seed before any meets the next, so that the hardest cost no time.
+    // Try every bug on a seed before moving to the next seed, so that the hardest bugs cost no
+    // time.
     let mut caught = 0;
     for seed in 1..=SEEDS {
         for bug in left.clone() {

@@ -1,8 +1,8 @@
-//! Mishaps for the clients of a recipe's test: some time of them, and then calm.
+//! Client faults for a recipe's test: a period with faults, and then one without.
 
 use super::*;
 
-/// Rough at first. Then all clients wake, every fault is healed, and no new one comes.
+/// Injects faults at first. Then all clients resume, every fault is healed, and no new one starts.
 pub(super) struct ClientFaults {
     calm: Time,
     end: Time,
@@ -31,7 +31,7 @@ impl ClientFaults {
         world.sim.now() < self.end
     }
 
-    /// Whether it is time for a mishap.
+    /// Whether it is time for a fault.
     pub(super) fn is_due(&mut self, world: &mut World) -> bool {
         let is_due = !self.is_calm && self.next_fault <= world.sim.now();
         if is_due {
@@ -40,7 +40,7 @@ impl ClientFaults {
         is_due
     }
 
-    /// Whether the rough time goes on for longer than this.
+    /// Whether the period with faults continues for longer than this.
     pub(super) fn is_rough_for(&self, world: &World, span: Span) -> bool {
         world.sim.now() + span < self.calm
     }

@@ -56,12 +56,12 @@ struct Section {
     ends: Time,
 }
 
-/// The result of clients that take turns at counting during mishaps.
+/// The result of clients that take turns at counting during faults.
 struct Outcome {
     resource: Resource,
     grants: usize,
     lost: usize,
-    /// Clients that held the lock in the calm at the end.
+    /// Clients that held the lock in the fault-free period at the end.
     at_the_end: BTreeSet<ClientId>,
 }
 
@@ -170,7 +170,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
     }
 }
 
-/// A mishap for one client, most often for a holder of the lock in the middle of its work: its
+/// A fault for one client, most often for a holder of the lock in the middle of its work: its
 /// process pauses for longer than its session timeout, or dies and restarts, or the member that
 /// serves it is cut off.
 fn inject_fault(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
@@ -254,7 +254,7 @@ fn updates_are_lost_where_the_token_is_not_checked() {
     assert!(seed.is_some(), "two holders never met");
 }
 
-/// Sessions outlive every mishap here, so the recipes' events can be relied on.
+/// Sessions outlive every fault here, so the recipes' events can be relied on.
 #[test]
 fn two_never_hold_what_excludes_them_while_sessions_live() {
     for seed in 1..=seeds() {

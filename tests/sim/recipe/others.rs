@@ -1,4 +1,4 @@
-//! Queue, group, double barrier, counter and election under the same mishaps as the lock.
+//! Queue, group, double barrier, counter and election under the same faults as the lock.
 
 use super::client_faults::{ClientFaults, inject_fault, wake};
 use super::*;
@@ -116,7 +116,8 @@ fn nothing_that_was_put_is_lost() {
     );
 }
 
-/// Each fencing token belongs to one leader, and in the calm at the end there is one leader.
+/// Each fencing token belongs to one leader, and in the fault-free period at the end there is one
+/// leader.
 #[test]
 fn one_leads_for_each_number() {
     let mut deposed = 0;
@@ -134,7 +135,7 @@ fn one_leads_for_each_number() {
         while faults.advance(&mut world) {
             let now = world.sim.now();
             if faults.is_due(&mut world) {
-                // The client that was elected last stands still until its session has expired.
+                // The client that was elected last is paused until its session has expired.
                 if let Some(client) = leader.take() {
                     let span = world.rng.between(TIMEOUT.0, TIMEOUT.0 * 2);
                     world.paused.insert(client, now + Span(span));
@@ -175,7 +176,8 @@ fn one_leads_for_each_number() {
     );
 }
 
-/// In the calm the watcher's list equals the group, although members and sessions came and went.
+/// Once the faults have ended, the watcher's list equals the group, although members and sessions
+/// came and went.
 #[test]
 fn the_roll_agrees_with_the_members() {
     for seed in 1..=seeds() {

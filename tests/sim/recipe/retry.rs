@@ -1,4 +1,4 @@
-//! Competing retries of a queue's set-aside entries, under the same mishaps as the other recipes.
+//! Competing retries of a queue's set-aside entries, under the same faults as the other recipes.
 
 use otterkeeper_client::internal::{Retry, RetryEvent};
 use otterkeeper_core::client::{Event, Outcome};

@@ -1,4 +1,4 @@
-//! Settings and directories of services under the same mishaps as the other recipes.
+//! Settings and directories of services under the same faults as the other recipes.
 
 use super::client_faults::{ClientFaults, inject_fault};
 use super::*;
@@ -40,8 +40,8 @@ fn change(number: u64, version: Option<i32>) -> RecipeCommand {
 }
 
 /// Readers see an update whole or not at all, and of two updates for one version only one is made.
-/// A confirmed update was made once, and in the calm all readers see the last one. Clients stand
-/// still, die and lose their connections.
+/// A confirmed update was made once, and once the faults have ended all readers see the last one.
+/// Clients pause, die and lose their connections.
 #[test]
 fn updates_are_seen_whole_or_not_at_all() {
     let (mut outdated, mut unknown) = (0, 0);
@@ -61,7 +61,7 @@ fn updates_are_seen_whole_or_not_at_all() {
         // Versions that were confirmed to their writer.
         let mut versions: BTreeSet<i32> = BTreeSet::new();
         let mut lost = 0;
-        // A restarted process would draw the same numbers as before, so it only reads.
+        // A restarted process would draw the same random IDs as before, so it only reads.
         let mut mute: BTreeSet<ClientId> = BTreeSet::new();
         let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
         while faults.advance(&mut world) {
@@ -126,8 +126,8 @@ fn updates_are_seen_whole_or_not_at_all() {
     );
 }
 
-/// In the calm the events of a directory add up to the services that run, although members,
-/// sessions and processes came and went.
+/// Once the faults have ended, the events of a directory add up to the services that run, although
+/// members, sessions and processes came and went.
 #[test]
 fn a_directory_agrees_with_those_who_serve() {
     let (mut went, mut deaths) = (0, 0);

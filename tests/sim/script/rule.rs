@@ -18,10 +18,10 @@ use otterkeeper_tests::workspace::root;
 
 use super::{By, Complaint, as_shipped, scripts, tell};
 
-/// A trap: its number, the rule against it, and what holds the rule.
+/// A trap: its number, the rule against it, and what tests the rule.
 type Trap = (&'static str, &'static str, Pin);
 
-/// What holds a rule.
+/// What tests a rule.
 enum Pin {
     /// A story with the trap's number at its head.
     Story,

@@ -1,4 +1,4 @@
-//! Prints members, logs and messages under way, where a story asks for them.
+//! Prints members, logs and messages in flight, where a story asks for them.
 
 use core::fmt::Write as _;
 

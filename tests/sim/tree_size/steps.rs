@@ -83,7 +83,7 @@ struct Pair {
     largest: [usize; 2],
     /// When each open request was sent, oldest first.
     asked: VecDeque<Time>,
-    /// Successful requests, and the largest wait for a reply.
+    /// Successful requests, and the highest latency.
     answered: u64,
     slowest_ms: u64,
     /// Parts of snapshots that each member handed to its disk.

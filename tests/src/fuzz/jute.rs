@@ -282,8 +282,8 @@ impl Files for Memory {
     }
 }
 
-/// An open file. It follows its name, not its place: these runs rename no file in use except the
-/// log's next segment, which is opened anew.
+/// An open file. It refers to the file by name, not by inode: these runs rename no file in use
+/// except the log's next segment, which is opened anew.
 struct Open(Memory, String);
 
 impl File for Open {

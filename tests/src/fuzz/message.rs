@@ -277,7 +277,7 @@ pub(super) fn reconfigure(draw: &mut Draw<'_>) -> otterkeeper_node::service::com
     otterkeeper_node::service::command::Reconfigure { version, change }
 }
 
-/// A change of the members in a client's form.
+/// A membership change in a client's form.
 pub(super) fn reconfig(draw: &mut Draw<'_>) -> Reconfig {
     let server = |draw: &mut Draw<'_>| match draw.below(4) {
         0 => String::from_utf8_lossy(draw.some()).into_owned(),

@@ -1,6 +1,7 @@
 //! One member among faulty peers: arbitrary well-typed messages in any order, clients with any
 //! requests, a disk that reports at any time, and crashes. The member must never panic, must keep
-//! its own rules, and must send nothing that a crash could take back. It may halt with a sentence.
+//! its own rules, and must send nothing that a crash could take back. It may halt with an error
+//! message.
 
 use std::collections::BTreeMap;
 
@@ -42,11 +43,11 @@ struct Subject {
     node: Node,
     disk: ModelDisk,
     incarnation: u8,
-    /// The vote after the step before, in this life.
+    /// The vote after the step before, since the last boot.
     vote: Vote,
     commit: Index,
     applied: Index,
-    /// The votes that were sent, in any life.
+    /// The votes that were sent, across all boots.
     granted: BTreeMap<Term, NodeId>,
     conns: u64,
     session: (SessionId, Password),
@@ -176,7 +177,8 @@ impl Subject {
         self.step(Some(input));
     }
 
-    /// A message that helps the member on: a vote, an ack, a leader's next entries, a snapshot.
+    /// A valid message that lets the member make progress: a vote, an ack, a leader's next entries
+    /// or a snapshot.
     fn honest(&mut self, peer: NodeId, draw: &mut Draw<'_>) -> NodeInput {
         let view = self.node.view();
         let (term, last) = (view.term(), view.last());
@@ -378,7 +380,7 @@ impl Subject {
     /// The process ends and restarts on the content of its disk.
     fn reboot(&mut self, draw: &mut Draw<'_>) {
         let boot = self.disk.crash(draw.below(12).into());
-        // Only a source of other numbers; its value has no meaning.
+        // This only varies the node's seed; the value itself has no meaning.
         self.incarnation = self.incarnation.wrapping_add(1);
         let config = self.config.clone();
         let node = Node::new(config, boot, [self.incarnation; 32], self.now);

@@ -69,7 +69,7 @@ impl Disk {
         self.lock().copies = true;
     }
 
-    /// Lifts the limit after a program has waited so many times for room.
+    /// Lifts the limit after a program has waited this many times for room.
     pub(super) fn make_room_after(&self, pauses: u64) {
         self.lock().pauses_left = pauses;
     }

@@ -1,6 +1,6 @@
 //! Sends the same requests to ZooKeeper 3.9.5 and to three Otterkeeper nodes, and compares every
 //! byte of the replies and events. Zxids and session ids are matched by where they first appeared,
-//! times are left out, and lists of children are sorted. One request is under way at a time, and
+//! times are left out, and lists of children are sorted. One request is in flight at a time, and
 //! events are drained before the next one. One list names the intended differences; any other
 //! difference fails, and its seed repeats it.
 
@@ -292,7 +292,7 @@ impl Run {
     }
 }
 
-/// Waits until everything under way has arrived.
+/// Waits until everything in flight has arrived.
 fn drain(sides: &mut [Side; 2]) {
     sides.iter_mut().for_each(Side::send_barrier);
     sides.iter_mut().for_each(Side::receive_barrier);

@@ -11,7 +11,7 @@ use crate::zookeeper::migration::{
     Age, SUPER_DIGEST, assert_equal, connect, read_member, read_zookeeper, runtime,
 };
 
-/// So few transactions are between two snapshots, which are written while changes go on.
+/// A low snapshot interval, so that snapshots are written while changes continue.
 pub(super) const SNAPSHOTS: &str = "-Dzookeeper.snapCount=300";
 
 /// Changes znodes in all ways that ZooKeeper has.
@@ -147,7 +147,7 @@ fn every_znode_comes_over_and_goes_back() {
     println!("* {} znodes came over and went back", there.len());
 }
 
-/// Each version that there is besides the one of the other tests.
+/// Tests each available ZooKeeper version other than the one that the other tests use.
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn other_versions_come_over() {

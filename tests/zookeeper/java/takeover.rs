@@ -1,5 +1,4 @@
-//! A mirror takes the place of a running ZooKeeper while clients write, and a leader is killed on
-//! each side.
+//! A mirror replaces a running ZooKeeper while clients write, and a leader is killed on each side.
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
@@ -48,7 +47,7 @@ async fn write(servers: String, credentials: &Credentials, stop: Arc<AtomicBool>
     acknowledged
 }
 
-/// Starts a mirror that will serve where the first of these doors is.
+/// Starts a mirror that will serve at the first of these client addresses.
 fn start_mirror(
     folder: &Path,
     zookeeper: &ZooKeeper,
@@ -95,7 +94,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
     let declared = (1..).zip(&servers);
     flags.extend(declared.map(|(id, door)| format!("--client-address={id}={door}")));
     let (mirror, _) = start_mirror(&folder, &zookeeper, &servers, &flags);
-    // A mirror that was killed goes on.
+    // A mirror that was killed resumes.
     drop(mirror);
     let (mirror, http) = start_mirror(&folder, &zookeeper, &servers, &flags);
 
@@ -114,7 +113,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
     wait_for_mode(&last, "ro");
     let mut there = runtime.block_on(read_zookeeper(&zookeeper.addresses()[0]));
     let mut here = runtime.block_on(read_member(&others, 2));
-    // The mark of a mirror is its child.
+    // `/zookeeper` differs, because only the mirror has the child `/zookeeper/mirror`.
     for znodes in [&mut there, &mut here] {
         znodes.remove("/zookeeper");
         znodes.remove("/zookeeper/mirror");
@@ -228,7 +227,7 @@ fn compare(acknowledged: &[String], mut there: Znodes, here: Znodes) {
         .into_iter()
         .filter(|(path, _)| there.contains_key(path));
     let mut kept: Znodes = kept.collect();
-    // The root has got children since.
+    // The root's Stat differs, because it has gained children since.
     for znodes in [&mut kept, &mut there] {
         znodes.remove("/");
     }

@@ -64,7 +64,7 @@ fn logs_in_both_directories_are_joined() {
     let split = directories(&[&["snapshot.0", "log.1"], &["log.21"]]);
     assert_eq!(import(&split, &[]), whole);
 
-    // The operator copied the log, and the server went on with the copy.
+    // The operator copied the log, and the server continued with the copy.
     let copied = directories(&[&ALL, &["log.21"]]);
     edit(&copied, "0/version-2/log.21", |log| log.truncate(1_000));
     assert_eq!(import(&copied, &[]), whole);

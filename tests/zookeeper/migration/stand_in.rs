@@ -259,7 +259,7 @@ fn serve_session(mut client: TcpStream, length: u32, lifeline: &Weak<Sessions>) 
 impl Drop for Port {
     fn drop(&mut self) {
         self.is_open.store(false, Ordering::Relaxed);
-        // The listener ends with this connection.
+        // Connect once to wake the listener, which then exits.
         drop(TcpStream::connect(&self.address));
         drop(self.thread.take().map(JoinHandle::join));
     }

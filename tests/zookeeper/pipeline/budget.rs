@@ -171,7 +171,7 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     assert!(next_text(&mut socket).starts_with(r#"{"id":2,"ok""#));
     assert!(next_text(&mut socket).starts_with(r#"{"id":3,"ok""#));
 
-    // Stalled readers have made room, and keep their sessions.
+    // Stalled readers were disconnected to free memory, but keep their sessions.
     assert!(metric(&member.http, SLOW_READERS) > Some(0));
     assert_eq!(metric(&member.http, "sessions"), Some(12));
 }

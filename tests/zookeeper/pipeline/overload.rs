@@ -17,7 +17,7 @@ fn many_large_writes_through_a_follower_are_logged_once() {
     let leader = cluster.wait_for_leader();
     let follower = cluster.member((leader + 1) % 3);
     let mut bystander = Client::new(&follower.zk);
-    // Together they have more under way than the link to the leader can queue.
+    // Together they have more in flight than the link to the leader can queue.
     let mut writers: Vec<Client> = (0..12).map(|_| Client::new(&follower.zk)).collect();
     bystander.done(op::CREATE, &create("/large", None, OPEN, 0));
     let path = Jute::default().text(b"/large");
@@ -59,7 +59,7 @@ fn a_slow_reader_keeps_its_session() {
     client.done(op::CREATE, &create("/a", Some(&vec![7; 100_000]), OPEN, 0));
     (0..READS).for_each(|xid| client.send(xid, op::GET_DATA, &watched("/a")));
     // For longer than the session's timeout, the pings are behind requests that the server does not
-    // take yet.
+    // read yet.
     for read in 0..READS {
         assert_eq!(client.answer(op::GET_DATA).xid, read);
         if read < 130 {
@@ -70,8 +70,8 @@ fn a_slow_reader_keeps_its_session() {
     assert_eq!(metric(&member.http, "sessions"), Some(1));
 }
 
-/// The server has made these events while it had the cluster. A client that went on receiving them
-/// would believe that it still holds its locks.
+/// The server created these events while it was still in contact with the cluster. A client that
+/// went on receiving them would believe that it still holds its locks.
 #[test]
 fn a_backlog_is_not_sent_without_a_lease() {
     const EVENTS: usize = 400;
@@ -106,7 +106,7 @@ fn a_backlog_is_not_sent_without_a_lease() {
         [held.join().unwrap(), browsed]
     });
     others.iter().for_each(|pid| signal(*pid, Signal::CONT));
-    // The sockets hold some.
+    // Some events were already in the sockets' buffers.
     assert!(
         received.iter().all(|count| *count < EVENTS / 4),
         "{received:?}"
@@ -265,7 +265,7 @@ fn a_slow_reader_on_a_websocket_keeps_its_session() {
     }
     let replies =
         core::iter::from_fn(|| socket.read().ok()).filter(|message| data.len() < message.len());
-    // 100 kB a second, for longer than the session's timeout.
+    // 100 kB per second, for longer than the session's timeout.
     let slowly =
         |(number, _): &(usize, _)| sleep(Duration::from_millis(500) * (*number < 13).into());
     assert_eq!(

@@ -225,7 +225,7 @@ impl Site {
         });
     }
 
-    /// Waits until the server knows so many voters and observers.
+    /// Waits until the server knows this many voters and observers.
     #[track_caller]
     pub(super) fn has_members(&self, id: usize, voters: usize, observers: usize) {
         let roles = || {

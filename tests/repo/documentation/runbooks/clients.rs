@@ -103,7 +103,7 @@ impl Clients {
         assert!(first.load(SeqCst) < token);
     }
 
-    /// Demands that writes go on and that the lock never had two holders, and reads all writes
+    /// Demands that writes continue and that the lock never had two holders, and reads all writes
     /// back.
     #[track_caller]
     pub(super) fn finish(self, machines: &Machines) -> Outcome {

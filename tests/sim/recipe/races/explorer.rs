@@ -249,7 +249,8 @@ impl Explorer {
             }
             Move::Edit(ref edit) => {
                 self.log(format_args!("operator: {edit:?}"));
-                // A number suits a counter too, and each edit has its own.
+                // The data is a number, so that it is valid for a counter too, and differs for each
+                // edit.
                 let data = (1_000 * (state.edits + 1)).to_string();
                 let operator = state.scenario.clients().len();
                 for request in edit.requests(&before, S::CHILD, &data) {

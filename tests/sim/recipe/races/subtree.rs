@@ -19,7 +19,7 @@ const SUBTREE: [&str; 4] = [ROOT, "/top/root/a", "/top/root/a/b", "/top/root/c"]
 enum Operation {
     Create,
     Walk,
-    /// With so many znodes per transaction.
+    /// With this many znodes per transaction.
     Delete(usize),
     SetAcl,
 }

@@ -1,5 +1,4 @@
-//! What protected servers and their clients show each other, for tests: certificates and secrets,
-//! in a directory of their own.
+//! Certificates and secrets for tests of protected servers, in their own directory.
 
 use std::fs;
 use std::path::Path;
@@ -12,7 +11,7 @@ use crate::process::{Cluster, otterkeeper, wait_until};
 /// The user and the password with which clients log in to a secure cluster.
 pub const LOGIN: (&str, &str) = ("beaver", "dam");
 
-/// Certificates of one authority, and the secrets, in a directory that goes with this value.
+/// Certificates of one authority, and the secrets, in a directory that is removed on drop.
 pub struct Credentials(TempDir);
 
 impl Credentials {
@@ -50,7 +49,7 @@ impl Credentials {
         assert!(done.status.success(), "{done:?}");
     }
 
-    /// A file of the directory, as a program is told it.
+    /// The path of a file in the directory, as a command-line argument.
     #[must_use]
     pub fn path(&self, name: &str) -> String {
         self.0.path().join(name).display().to_string()

@@ -1,5 +1,5 @@
 //! Compares what two servers said, part by part. Zxids and session ids count as equal if they have
-//! always stood for each other. The list of intended differences is here too.
+//! always corresponded to each other. The list of intended differences is here too.
 
 use std::collections::BTreeMap;
 
@@ -95,7 +95,7 @@ const SESSION_END: usize = 6;
 const MOVED: usize = 7;
 const THIEF: usize = 8;
 
-/// Which zxid and which session of ZooKeeper stands for which of ours.
+/// Maps ZooKeeper's zxids and sessions to ours.
 #[derive(Default)]
 pub(super) struct Pairing {
     zxids: Names,
@@ -105,7 +105,7 @@ pub(super) struct Pairing {
     moved: [bool; SLOTS],
 }
 
-/// Numbers that stand for each other, in both directions.
+/// A one-to-one mapping between their numbers and ours.
 #[derive(Default)]
 struct Names {
     ours: BTreeMap<i64, i64>,
@@ -113,7 +113,7 @@ struct Names {
 }
 
 impl Names {
-    /// Whether two numbers stand for each other. Two numbers that are both new become a pair.
+    /// Whether two numbers correspond to each other. Two numbers that are both new become a pair.
     fn pair(&mut self, theirs: i64, ours: i64) -> bool {
         match (self.ours.get(&theirs), self.theirs.get(&ours)) {
             (None, None) => {

@@ -1,6 +1,6 @@
-//! A request that ends ZooKeeper 3.9.5 for good, sent to a server of its own: createTTL with flags
-//! that are no TTL mode, and without a time. ZooKeeper's checks let it pass, and the thread that
-//! applies it dies. Otterkeeper refuses it as bad arguments.
+//! A request that permanently breaks ZooKeeper 3.9.5, sent to a server of its own: createTTL with
+//! flags that are no TTL mode, and without a time. ZooKeeper's checks let it pass, and the thread
+//! that applies it dies. Otterkeeper refuses it as bad arguments.
 
 use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, wait_until, word};

@@ -3,8 +3,8 @@
 //! are whole at the end.
 //!
 //! Two cases are left out: two members at one address, which ZooKeeper accepts and Otterkeeper
-//! refuses (-8), and a change while another is under way, because this test has one request under
-//! way at a time.
+//! refuses (-8), and a change while another is in progress, because this test has one request in
+//! flight at a time.
 
 use otterkeeper_rig::wire::Jute;
 use otterkeeper_tests::process::{Cluster, http, wait_until, word};

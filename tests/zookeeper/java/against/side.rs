@@ -68,7 +68,7 @@ impl Side {
         }
     }
 
-    /// Adds the members' addresses, for changes of the members.
+    /// Adds the members' addresses, for membership changes.
     pub(super) fn with_members(self, members: Vec<[String; 2]>) -> Self {
         Self { members, ..self }
     }
@@ -157,7 +157,7 @@ impl Side {
         });
     }
 
-    /// Asks all connections for a sign, so that what is on its way arrives before it.
+    /// Sends a barrier request on every connection. Anything in flight arrives before its reply.
     pub(super) fn send_barrier(&mut self) {
         let sync = Jute::default().int(BARRIER).int(op::SYNC).text(b"/");
         for slot in 0..SLOTS {
@@ -254,7 +254,7 @@ impl Side {
         let password = frame.get(20..36).and_then(|bytes| bytes.try_into().ok());
         let password = password.expect("a password of 16 bytes");
         if id == 0 {
-            // A client that the server took for an impostor may come again.
+            // Keep the session if only the password was wrong, because the client may try again.
             own.session = own.session.filter(|_| hello.wrong_password);
             let more = own.wire.as_mut().and_then(Wire::frame);
             assert!(more.is_none(), "more data arrived after the session ended");
@@ -265,7 +265,7 @@ impl Side {
         }
     }
 
-    /// Takes what comes on a connection, up to an answer that is no event and pleases.
+    /// Reads from a connection up to a reply that is not an event and satisfies `pleases`.
     fn read_until(&mut self, slot: usize, op: i32, pleases: impl Fn(&Answer) -> bool) {
         let own = &mut self.slots[slot];
         let Some(wire) = &mut own.wire else {
@@ -289,7 +289,7 @@ impl Side {
             }
             let last_words = enough && answer.ends_connection();
             own.received.push(Received::Answer(answer));
-            // The close comes after them, sooner or later.
+            // After a reply that ends the connection, keep reading until the close arrives.
             if enough && !last_words {
                 return;
             }
@@ -298,7 +298,7 @@ impl Side {
 }
 
 impl Talk {
-    /// Keeps the nonce of a challenge, and holds the server to its proof.
+    /// Keeps the nonce of a challenge, and verifies the server's proof.
     fn hear(&mut self, frame: &[u8]) {
         let text = String::from_utf8_lossy(frame);
         if let Some((_, behind)) = text.split_once("nonce=\"") {

@@ -5,7 +5,7 @@
 //! Writes that end early and unreadable multis wedge an ensemble, so only a standalone server gets
 //! them. ZooKeeper lets clients send createSession (-10) and deleteContainer (20), which
 //! Otterkeeper treats as unknown operations. createTTL with flags that are no TTL mode and without
-//! a time ends the server for good, and has a server of its own in `deadly`.
+//! a time permanently breaks the server, and has a server of its own in `deadly`.
 
 mod moves;
 

@@ -21,8 +21,8 @@ pub(super) struct Outcome {
 }
 
 impl Clients {
-    /// Returns once the lock is held, the contender waits, the watches are set, and writes are
-    /// under way.
+    /// Returns once the lock is held, the contender waits, the watches are set, and writes are in
+    /// flight.
     pub(super) fn start(machines: &Machines, flags: &[String]) -> Self {
         let source = "zookeeper/java/runbook/Clients.java";
         let mut java = machines.java();

@@ -38,7 +38,7 @@ pub(super) struct Site {
 
 pub(super) struct Machines {
     zookeepers: BTreeMap<Machine, Process>,
-    /// A command that runs while the operator goes on.
+    /// A command that runs while the operator continues.
     waiting: Option<Process>,
     doors: BTreeMap<Machine, Relay>,
     /// The `clientPort`, and the port that clients dial.

@@ -1,4 +1,4 @@
-//! A member moves to the service with all its settings, and its data is never taken for absent.
+//! A member moves to the service with all its settings, and its data is never mistaken for missing.
 
 use std::fs;
 use std::path::Path;

@@ -8,7 +8,7 @@ use otterkeeper_tests::workspace::root;
 
 use super::{SAMPLE, SETTINGS, Site, refuses, shipped, write};
 
-/// The others are the same as one of these.
+/// The samples of the releases that are not listed are identical to one of these.
 fn samples() -> Vec<String> {
     let read =
         |release| fs::read_to_string(root().join(format!("tests/released/{release}/sample.toml")));
