@@ -12,8 +12,8 @@ use super::client::{AnyClient, Client, any};
 use super::explorer::{Scenario, Step, explore};
 use super::operator::create;
 
-const ROOT: &str = "/top/root";
-const SUBTREE: [&str; 4] = [ROOT, "/top/root/a", "/top/root/a/b", "/top/root/c"];
+const ROOT: &str = "/top/tree";
+const SUBTREE: [&str; 4] = [ROOT, "/top/tree/a", "/top/tree/a/b", "/top/tree/c"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Operation {
@@ -83,7 +83,7 @@ impl Operations {
 }
 
 impl Scenario for Operations {
-    const PATHS: &[&str] = &[ROOT, "/top/root/a"];
+    const PATHS: &[&str] = &[ROOT, "/top/tree/a"];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {
         any(&mut self.clients)
@@ -101,7 +101,7 @@ impl Scenario for Operations {
             return;
         };
         for znode in step.before.znodes() {
-            if path::parent(&znode.path) == "/" || znode.name() == "rootless" {
+            if path::parent(&znode.path) == "/" || znode.name() == "treeless" {
                 let after = step.after.get(&znode.path).map(|after| after.stat.aversion);
                 assert_eq!(after, Some(0), "{} is outside the subtree", znode.path);
             }
@@ -122,7 +122,7 @@ impl Scenario for Operations {
 }
 
 fn run(operations: &[Operation], edits: usize, expected: &[&'static str]) {
-    let paths = ["/top", "/top/rootless"].into_iter().chain(SUBTREE);
+    let paths = ["/top", "/top/treeless"].into_iter().chain(SUBTREE);
     let setup = Vec::from_iter(paths.map(|path| create(path, "")));
     explore(Operations::new(operations), &setup, edits, expected);
 }
