@@ -13,13 +13,40 @@ pub(super) struct Area {
 
 pub(super) const AREAS: &[Area] = &[
     Area {
+        name: "silent sessions and old locks",
+        code: &[
+            "node/replica/silences.rs",
+            "node/leader/marking.rs",
+            "node/replica/lock_wait.rs",
+        ],
+        tests: &["tests::sessions", "lock_wait::", "salvage::"],
+    },
+    Area {
+        name: "who may join, serve and lead",
+        code: &[
+            "lifecycle/protection.rs",
+            "lifecycle/demands.rs",
+            "lifecycle/successor.rs",
+            "node/facts/directory.rs",
+            "raft/election/transfer.rs is_fit is_successor_at successor possible_successors",
+        ],
+        tests: &["lifecycle::", "facts::", "raft::tests::transfer"],
+    },
+    Area {
+        name: "inherited ACLs and writes without a session",
+        code: &[
+            "service/acl/inheritance.rs",
+            "node/clients/heirs.rs",
+            "node/clients/sessionless.rs",
+        ],
+        tests: &["inheritance::", "heirs::", "sessionless::"],
+    },
+    Area {
         name: "leases and expiry",
         code: &[
             "node/clients/session_lease.rs",
             "node/leader/renewals.rs",
             "node/leader/expiry.rs",
-            "node/leader/marking.rs",
-            "node/replica/silences.rs",
             "node/clients/keepalive.rs",
             "node/clients/outages.rs",
             "service/session/deadlines.rs",

@@ -61,7 +61,8 @@ fn the_step_passes_only_if_all_are_reached_and_each_survivor_is_excused() {
     let summary = Summary::new(&mutants, &results, excuse);
     assert_eq!(
         summary.in_full(),
-        "leases and expiry: 0 caught, 0 timed out, 0 unviable, 2 survived, 1 not reached\n\
+        "silent sessions and old locks: 0 caught, 0 timed out, 0 unviable, 2 survived, \
+         1 not reached\n\
          SURVIVED: a.rs:2:5: delete ! in f\n\
          harmless: a.rs:1:5: delete ! in f\n\
          not reached: b.rs:1:5: delete ! in f\n"
