@@ -1,12 +1,16 @@
 //! Which greetings make a founder yield, or stop.
 
-use alloc::vec;
+mod protection;
+mod successor;
+
+use alloc::{format, vec};
 
 use super::*;
-use crate::base::id::{Index, ReplicaId};
-use crate::config::NodeConfig;
+use crate::base::id::{Index, LogId, ReplicaId, Term};
+use crate::config::{FEATURE_LEVEL, NodeConfig};
+use crate::internal::test_cluster::{START, store_with};
 use crate::members::{Configuration, Member};
-use crate::node::{Boot, Node};
+use crate::node::{Boot, Node, SnapshotImage};
 
 const OURS: Uid = Uid(1);
 const OLDER: Uid = Uid(2);
@@ -64,6 +68,39 @@ fn after_change(
     lifetime
 }
 
+/// The node of server 1, whose configuration has these voters and the index 5.
+fn node_among(ids: impl IntoIterator<Item = u64>) -> Node {
+    let config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
+    let voters = Configuration::of_voters(ids.into_iter().map(NodeId));
+    let members = voters.members().iter().map(|member| Member {
+        address: format!("host{}:1", member.id),
+        ..member.clone()
+    });
+    let members = Configuration::new(members.collect());
+    let (term, index) = (Term(1), Index(5));
+    let last = LogId { term, index };
+    let image = SnapshotImage::of_empty_tree(members, FEATURE_LEVEL, 1_024, last, START);
+    Node::new(config, store_with(image).boot(), [7; 32], START).unwrap()
+}
+
+/// Server 1, just restarted as a member of `OURS`.
+fn restarted(change: impl FnOnce(&mut Settings, &mut History)) -> Lifecycle {
+    let mut settings = Settings {
+        address: "host1:1".into(),
+        listed: [(NodeId(1), "host1:1".into())].into(),
+        ..Settings::offline(NodeId(1))
+    };
+    let mut history = History::default();
+    history.cluster.id = OURS;
+    change(&mut settings, &mut history);
+    let record = Record {
+        replica: Uid(0),
+        state: State::Member(history),
+        promise: Span(0),
+    };
+    Lifecycle::start(settings, Intent::Serve, Some(record), [7; 32], START)
+}
+
 fn member_of(id: Uid) -> Greeting {
     Greeting {
         from: NodeId(2),
@@ -74,7 +111,7 @@ fn member_of(id: Uid) -> Greeting {
         }),
         members: [(NodeId(1), "one:1".into())].into(),
         serves: true,
-        supports: crate::config::FEATURE_LEVEL,
+        supports: FEATURE_LEVEL,
         ..Greeting::default()
     }
 }

@@ -1,6 +1,8 @@
 use alloc::vec;
 
 use super::*;
+use crate::base::id::ConnId;
+use crate::internal::test_cluster::TestCluster;
 use crate::node::NodeInput;
 use crate::node::tests::{Alone, write};
 
@@ -53,6 +55,29 @@ fn a_repair_waits_for_room_and_for_its_directory() {
 
     alone.step(vec![NodeInput::Damage(Damage::default())]);
     assert_eq!(alone.node().view().unfitness(), []);
+}
+
+#[test]
+fn a_follower_acknowledges_nothing_until_its_directory_is_back() {
+    let mut cluster = TestCluster::new(3, |_| {});
+    cluster.connect(0, ConnId(1), "");
+    cluster.pass(100);
+    cluster.isolated = Some(2);
+    let lost = Damage {
+        directory: true,
+        ..Damage::default()
+    };
+    cluster.tell(1, NodeInput::Damage(lost));
+    cluster.tell(0, NodeInput::client(ConnId(1), 1, write("create /a")));
+    let stored = |cluster: &TestCluster| cluster.stores[1].boot().log.len();
+    let before = stored(&cluster);
+    cluster.pass(50);
+    assert_eq!((stored(&cluster), cluster.take_successes()), (before, 0));
+
+    cluster.tell(1, NodeInput::Damage(Damage::default()));
+    cluster.pass(50);
+    assert!(stored(&cluster) > before);
+    assert_eq!(cluster.take_successes(), 1);
 }
 
 #[test]

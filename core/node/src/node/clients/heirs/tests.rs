@@ -1,11 +1,15 @@
+mod rules;
+mod sessionless;
+
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::base::id::ConnId;
+use crate::internal::test_cluster::TestCluster;
 use crate::node::NodeInput;
 use crate::node::tests::{Alone, Heard};
-use crate::request::{Acl, CreateMode, Error, Op, Request, Response};
+use crate::request::{Acl, CreateMode, Error, Identity, Op, Request, Response};
 use crate::service::acl::{parse, text};
 
 const OPEN: &str = "world:anyone:cdrwa";
@@ -22,8 +26,19 @@ fn create(path: &str, acl: &str) -> Op {
     }
 }
 
-fn acl_of(alone: &Alone, path: &str) -> Option<String> {
-    let tree = alone.node().view().machine().tree();
+fn set_acl(path: &str, acl: &str) -> Op {
+    let (path, acl, version) = (path.into(), parse(acl).unwrap(), -1);
+    Op::SetAcl { path, acl, version }
+}
+
+fn identity(text: &str) -> Identity {
+    let (scheme, id) = text.split_once(':').unwrap();
+    let (scheme, id) = (scheme.into(), id.into());
+    Identity { scheme, id }
+}
+
+fn acl_of(cluster: &TestCluster, path: &str) -> Option<String> {
+    let tree = cluster.nodes[0].view().machine().tree();
     Some(text(&tree.acl_of(tree.get(path)?)))
 }
 
