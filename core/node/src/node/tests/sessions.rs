@@ -2,8 +2,10 @@
 // See docs/design-rules.md#session-leases.
 
 mod attaching;
+mod elections;
 mod expiry;
 mod held_outputs;
+mod lock_wait;
 mod marks;
 mod outages;
 mod renewals;

@@ -1,0 +1,81 @@
+//! When a restored cluster starts to open sessions.
+// See docs/design-rules.md#new-histories.
+
+use super::*;
+use crate::members::Configuration;
+use crate::node::replica::lock_wait::LOCK_WAIT_SESSION;
+
+/// Restarts the member from a backup of its own state. It has had no step yet.
+fn restore(alone: &mut Alone, waits: bool) {
+    let replica = &alone.node().replica;
+    let backup = Inheritance::new(replica.machine.clone(), replica.applied, replica.stamp);
+    let own = Configuration::of_voters([NodeId(1)]).members()[0].clone();
+    let (meta, state) = backup
+        .waiting_for_locks(waits)
+        .found(own, [2; 32], alone.now);
+    let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
+    alone.stores[0] = store_with(SnapshotImage { meta, parts });
+    alone.restart(0);
+}
+
+fn restored(session_max_ms: u64) -> Alone {
+    let mut alone = Alone::with(|config| config.session_max = Span::from_ms(session_max_ms));
+    restore(&mut alone, true);
+    alone
+}
+
+fn waits(alone: &Alone) -> bool {
+    alone.node().view().outage() == Some(Outage::OldLocks)
+}
+
+#[test]
+fn the_wait_lasts_four_thirds_of_the_longest_timeout_from_when_the_cluster_could_serve() {
+    let mut alone = restored(6_003);
+    alone.step(vec![NodeInput::Provisional(true)]);
+    alone.pass(3_000);
+    alone.step(vec![NodeInput::Provisional(false)]);
+    let (end, last) = (alone.now + Span::from_ms(8_004), alone.last());
+    alone.pass(8_003);
+    assert!(waits(&alone));
+    assert_eq!((alone.node().deadline(), alone.last()), (end, last));
+    let conn = alone.dial();
+    assert!(matches!(alone.heard[..], [Heard::Bye(refused, _)] if refused == conn));
+
+    // One entry ends the wait for all members, however long it takes to commit.
+    alone.now = end;
+    let outputs = [alone.handle([]), alone.handle([])].concat();
+    assert!(!waits(&alone) && alone.node().deadline() > end);
+    assert_eq!(alone.last(), last + 1);
+    for output in outputs {
+        if let Some((_, input)) = alone.carry_out(0, output) {
+            alone.tell(0, input);
+        }
+    }
+    alone.pass(100);
+    alone.open();
+    alone.restart(0);
+    alone.pass(1_000);
+    alone.open();
+}
+
+#[test]
+fn the_wait_survives_a_restart_but_not_a_restore_without_it() {
+    let mut alone = restored(6_000);
+    alone.pass(7_000);
+    alone.restart(0);
+    alone.pass(7_000);
+    assert!(waits(&alone));
+    restore(&mut alone, false);
+    alone.pass(1_000);
+    alone.open();
+}
+
+#[test]
+fn the_reserved_session_is_never_marked_and_outlasts_a_wait_of_hours() {
+    let mut alone = restored(12 * 3_600_000);
+    alone.pass(2_000);
+    assert!(waits(&alone));
+    let replica = &alone.node().replica;
+    assert_eq!(replica.machine.silent_sessions().count(), 0);
+    assert!(replica.deadlines.of(LOCK_WAIT_SESSION).unwrap() > replica.lock_wait_deadline());
+}
