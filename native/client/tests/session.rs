@@ -19,6 +19,8 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::accept_async;
 use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 
 const SESSION: SessionId = SessionId(5);
 const TOKEN: Zxid = Zxid(7);
@@ -129,6 +131,19 @@ async fn a_lock_that_is_no_longer_awaited_leaves_no_znode() {
     }
 }
 
+#[tokio::test]
+async fn a_request_on_which_the_server_hangs_up_is_not_resent_for_ever() {
+    let (address, _) = start_server().await;
+    let client = Client::connect(ConnectOptions::new([address]));
+    let client = client.await.expect("the server answers");
+    let set = timeout(LIMIT, client.set("/a", vec![0; MESSAGE_BYTES], None)).await;
+    let error = set.expect("the client gives up").expect_err("too long");
+    assert_eq!(error.kind(), ErrorKind::Closed);
+    assert!(error.to_string().contains("size limit"), "{error}");
+}
+
+/// The server of this test closes the connection on a longer message.
+const MESSAGE_BYTES: usize = 10_000;
 /// Time that a server with another holder of the lock takes to create a znode.
 const CREATION: Duration = Duration::from_millis(200);
 
@@ -162,6 +177,11 @@ async fn serve(stream: TcpStream, server: Server) {
     let mut socket = accept_async(stream).await.expect("a WebSocket");
     let mut contender = String::new();
     while let Some(Ok(Message::Binary(bytes))) = socket.next().await {
+        if bytes.len() > MESSAGE_BYTES {
+            let (code, reason) = (CloseCode::Size, "too long".into());
+            let closed = socket.close(Some(CloseFrame { code, reason })).await;
+            return closed.expect("the client waits for a reply");
+        }
         let frame = decode_client(&bytes).expect("a request");
         if server.is_silent.load(Ordering::Relaxed) {
             continue;

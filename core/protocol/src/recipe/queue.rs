@@ -172,7 +172,7 @@ impl Producer {
             };
             self.end(event, out);
         }
-        // A server disconnects on a request of four times its limit, instead of refusing it.
+        // A server may disconnect on a request of four times its limit, instead of refusing it.
         if self.batch_bytes > 0 {
             self.batch_bytes = self.batch_bytes.max(3 * bytes).min(BATCH_BYTES);
         }

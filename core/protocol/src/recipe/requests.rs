@@ -64,8 +64,8 @@ pub(crate) fn answer(outcome: &Outcome) -> Answer<'_> {
 }
 
 /// How many bytes a batch may have, after one of `accepted` bytes has succeeded. A client does not
-/// know the server's limit, and a request above four times that limit causes a disconnect instead
-/// of an error.
+/// know the server's limit, and a request above four times that limit may cause a disconnect
+/// instead of an error.
 pub(crate) fn next_batch_bytes(accepted: usize, most: usize) -> usize {
     (3 * accepted).clamp(2 << 10, most)
 }
