@@ -289,6 +289,33 @@ fn settings_change_as_a_whole() {
 }
 
 #[test]
+fn children_of_a_key_or_an_entry_are_not_blamed_on_its_parent() {
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |line: &str| {
+        let args = Vec::from_iter(line.split(' ').chain(["--server", server]));
+        let output = otterkeeper(&args);
+        let printed = String::from_utf8([output.stdout, output.stderr].concat());
+        printed.expect("text").trim().to_owned()
+    };
+    run("settings set mail limit=20 burst=5");
+    run("create /config/mail/limit/note");
+    let complaint = run("settings set mail --remove limit");
+    assert!(
+        complaint.contains("a key that the update removes") && !complaint.contains("deleteall"),
+        "{complaint}"
+    );
+    for (queue, command) in [("a", "queue take a"), ("b/failed", "queue retry b")] {
+        let name = run(&format!("queue put --quiet /queues/{queue} job"));
+        let entry = format!("/queues/{queue}/entries/{name}");
+        run(&format!("create {entry}/note"));
+        let complaint = run(command);
+        let advice = format!("`deleteall {entry}`");
+        assert!(complaint.contains(&advice), "{complaint}");
+    }
+}
+
+#[test]
 fn a_failing_entry_is_set_aside() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;

@@ -158,8 +158,13 @@ impl Client {
     }
 
     pub(crate) fn bad_arguments(&self, path: &str, cause: &str) -> ClientError {
-        self.attachment().refusal = Some((Error::BadArguments, cause.into()));
-        ClientError::Refused(Error::BadArguments, path.into())
+        self.refused(Error::BadArguments, path, cause)
+    }
+
+    /// A refusal whose cause [`Client::cause`] then returns.
+    pub(crate) fn refused(&self, error: Error, path: &str, cause: &str) -> ClientError {
+        self.attachment().refusal = Some((error, cause.into()));
+        ClientError::Refused(error, path.into())
     }
 
     pub(crate) fn default_acl(&self) -> Vec<Acl> {

@@ -62,8 +62,8 @@ impl Client {
             written => written?,
         };
         match (written, writer.recipe().refusal()) {
-            (_, Some(cause)) => Err(self.bad_arguments(path, cause)),
-            (Written::Failed(error), _) => Err(ClientError::Refused(error, path.into())),
+            (Written::Failed(error), Some(cause)) => Err(self.refused(error, path, cause)),
+            (Written::Failed(error), None) => Err(ClientError::Refused(error, path.into())),
             (written, _) => Ok(written),
         }
     }

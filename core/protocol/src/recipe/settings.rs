@@ -259,7 +259,7 @@ pub struct Writer {
     look: Look,
     unique: u128,
     updates: VecDeque<Update>,
-    found_foreign_data: bool,
+    refusal: Option<&'static str>,
     state: Writing,
 }
 
@@ -272,7 +272,7 @@ impl Writer {
             look: Look::new(path),
             unique,
             updates: VecDeque::new(),
-            found_foreign_data: false,
+            refusal: None,
             state: Writing::Idle,
         }
     }
@@ -286,13 +286,10 @@ impl Writer {
         }
     }
 
-    /// Why the last update has failed, if the server was not the cause.
+    /// Why the last update has failed, if its error and the settings' path do not explain that.
     #[must_use]
-    pub fn refusal(&self) -> Option<&'static str> {
-        self.found_foreign_data.then_some(
-            "this znode holds other data, which an update of settings would overwrite: \
-             choose another path, or empty it",
-        )
+    pub const fn refusal(&self) -> Option<&'static str> {
+        self.refusal
     }
 
     /// Whether the current update may have been applied.
@@ -311,7 +308,13 @@ impl Writer {
         }
     }
 
+    fn refuse(&mut self, error: Error, cause: &'static str, out: &mut Out<Written>) {
+        self.end(Written::Failed(error), out);
+        self.refusal = Some(cause);
+    }
+
     fn end(&mut self, written: Written, out: &mut Out<Written>) {
+        self.refusal = None;
         self.updates.pop_front();
         // The next update gets a different marker.
         self.unique = self.unique.wrapping_add(1);
@@ -330,7 +333,7 @@ impl Writer {
         };
         // Such a key is never among the children, so its creation would be repeated for ever.
         if update.values.keys().any(|key| key.contains('/')) {
-            return self.end(Written::Failed(Error::BadArguments), out);
+            return self.refuse(Error::BadArguments, "a key must not contain a slash", out);
         }
         if update
             .version
@@ -385,10 +388,10 @@ impl Writer {
         if before.is_some_and(|before| version > before.wrapping_add(1)) {
             return self.end(Written::Unknown, out);
         }
-        self.found_foreign_data =
-            !matches!(mark.len(), 0 | 32) || !mark.iter().all(u8::is_ascii_hexdigit);
-        if self.found_foreign_data {
-            return self.end(Written::Failed(Error::BadArguments), out);
+        if !matches!(mark.len(), 0 | 32) || !mark.iter().all(u8::is_ascii_hexdigit) {
+            let cause = "this znode holds other data, which an update of settings would \
+                         overwrite: choose another path, or empty it";
+            return self.refuse(Error::BadArguments, cause, out);
         }
         out.ask(self.look.ask());
         self.state = Writing::Looking(root.mzxid);
@@ -403,6 +406,10 @@ impl Writer {
             }
             // Another client was faster, or creates and deletes keys without this recipe.
             Some(Error::BadVersion | Error::NoNode | Error::NodeExists) => self.begin(out),
+            Some(Error::NotEmpty) => {
+                let cause = "a key that the update removes has children: delete those first";
+                self.refuse(Error::NotEmpty, cause, out);
+            }
             Some(error) => self.end(Written::Failed(error), out),
         }
     }

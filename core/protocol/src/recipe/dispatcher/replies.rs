@@ -192,6 +192,9 @@ impl Dispatcher {
                 let Some((id, path)) = owners.get(index) else {
                     return;
                 };
+                if error == Error::NotEmpty {
+                    return self.fail(&[*id], error, path.clone(), out);
+                }
                 let parent = path::parent(path);
                 let is_gone = matches!(error, Error::NoNode | Error::BadVersion);
                 if !is_gone || parent != self.taken && parent != self.entries {

@@ -213,6 +213,7 @@ impl Retry {
                 return self.proceed(out);
             }
             (CREATE_ENTRY, _) => &self.entries,
+            (DELETE_ENTRY, Error::NotEmpty) => &self.entry(0),
             (DELETE_ENTRY, _) => &self.failed_entries,
             _ => &self.failed_claims,
         };
