@@ -155,6 +155,20 @@ fn doctor_names_the_runaway_among_many_tenants() {
 }
 
 #[test]
+fn doctor_names_the_parent_of_many_large_values() {
+    let cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    let mut wire = Wire::session(&cluster.member(0).zk, 40_000);
+    let parent = Jute::create("/big", b"", 0);
+    let value = Jute::create("/big/value-", &vec![b'x'; 1_000_000], SEQUENTIAL);
+    for create in [&parent].into_iter().chain([&value; 16]) {
+        wire.request(1, 1, &create.0);
+        assert_eq!(error_of(&wire.frame().unwrap()), Some(0));
+    }
+    let output = doctor(&cluster, 0);
+    assert!(output.contains("subtrees: /big ("), "{output}");
+}
+
+#[test]
 fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
     let mut cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
     let described = "the memory budget is 128.00 MiB, from --memory-bytes, and allows a tree of 16";

@@ -23,7 +23,10 @@ pub(super) fn find(tree: &Tree) -> Vec<Subtree> {
         && let Some((bytes, znodes, path)) = ahead.pop()
     {
         let large = tree.large_children(&path, |usage| size(usage) > counted / 20);
-        if large.iter().map(|(_, usage)| size(*usage)).sum::<u64>() < bytes / 2 {
+        // Children explain their parent only if the list has room for them.
+        let sizes = BinaryHeap::from_iter(large.iter().map(|(_, usage)| size(*usage)));
+        let largest = sizes.into_sorted_vec().into_iter().rev().take(LISTED);
+        if largest.sum::<u64>() < bytes / 2 {
             found.push(Subtree {
                 path,
                 znodes,

@@ -28,12 +28,15 @@ pub(super) fn recent(cluster: &Cluster) -> Option<Finding> {
     let (mut texts, mut unplanned) = (Vec::new(), 0);
     for pair in pairs.filter(|pair| pair[1].age_ms <= RECENT_MS) {
         let (old, new) = (pair[0], pair[1]);
-        let (is_planned, reason) = reason(cluster, old, new);
-        unplanned += usize::from(!is_planned);
         let (winner, age, loser) = (new.leader, readable(new.age_ms), old.leader);
-        texts.push(format!(
-            "member {winner} was elected {age} ago, because member {loser} {reason}"
-        ));
+        let elected = format!("member {winner} was elected {age} ago");
+        texts.push(match reason(cluster, old, new) {
+            Some((is_planned, reason)) => {
+                unplanned += usize::from(!is_planned);
+                format!("{elected}, because member {loser} {reason}")
+            }
+            None => elected,
+        });
     }
     let count = texts.len();
     let latest = texts[..count.min(DESCRIBED)].join("; ");
@@ -75,8 +78,8 @@ fn changes(cluster: &Cluster, member: u64) -> &[RoleChange] {
     cluster.report(member).map_or(&[], |report| &report.changes)
 }
 
-/// Whether the end of the old leadership was planned, and what its leader did.
-fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> (bool, &'static str) {
+/// Whether the end of the old leadership was planned, and what its leader did, if that is known.
+fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> Option<(bool, &'static str)> {
     let own = changes(cluster, old.leader);
     let led = own
         .iter()
@@ -85,7 +88,8 @@ fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> (bool, &'stati
     let is_asked =
         |change: &RoleChange| change.term == new.term && change.why == Some(Reason::Asked);
     let has_restarted = |uptime| uptime < new.age_ms + 1_000;
-    match (
+    let has_won = |change: &RoleChange| change.term == new.term && change.role == Role::Leader;
+    let reason = match (
         end.and_then(|change| change.why),
         cluster.report(old.leader),
     ) {
@@ -94,17 +98,13 @@ fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> (bool, &'stati
         _ if changes(cluster, new.leader).iter().any(is_asked) => (true, "handed over"),
         (Some(Reason::LeadershipTransferred), _) => (true, "handed over"),
         (Some(Reason::NoQuorum), _) => (false, "heard nothing from a majority"),
+        // Only the winner knew whether it was asked to lead, and it is down or has restarted.
+        _ if !changes(cluster, new.leader).iter().any(has_won) => return None,
         (_, None) => (false, "became unreachable"),
-        // A winner that has restarted since no longer knows whether it was asked to lead.
-        (_, Some(report)) if has_restarted(report.uptime_ms) => {
-            let winner = cluster.report(new.leader);
-            (
-                winner.is_some_and(|winner| winner.uptime_ms < new.age_ms),
-                "restarted",
-            )
-        }
+        (_, Some(report)) if has_restarted(report.uptime_ms) => (false, "restarted"),
         _ => (false, "was silent for an election timeout"),
-    }
+    };
+    Some(reason)
 }
 
 #[cfg(test)]
@@ -164,6 +164,15 @@ mod tests {
         ] {
             let text = format!("member 2 was elected 20 s ago, because member 1 {reason}");
             assert_eq!(finding(old, new), Some((Level::Good, text)));
+        }
+    }
+
+    #[test]
+    fn no_reason_is_guessed_once_the_winner_has_forgotten_it() {
+        let old = [LED, "20 follower 2 2 higher_term"];
+        for new in [&[][..], &["5 follower 3 - -"]] {
+            let text = "member 2 was elected 20 s ago".into();
+            assert_eq!(finding(&old, new), Some((Level::Good, text)));
         }
     }
 
