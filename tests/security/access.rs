@@ -264,6 +264,49 @@ fn a_token_makes_an_administrator() {
 }
 
 #[test]
+fn an_administrator_takes_a_backup_without_a_login() {
+    let server = Server::start(&["--admin-token", TOKEN, "--enforce-auth=digest"]);
+    let status = |caller: Caller| block_on(caller.http("POST /api/v1/backup", "")).0;
+    let callers = [server.token(TOKEN), server.token("wrong"), server.user(ANN)];
+    assert_eq!(callers.map(status), [200, 401, 401]);
+}
+
+#[test]
+fn the_token_exports_protected_znodes_on_the_port_of_administrators() {
+    let port = free_address();
+    let server = Server::start(&["--admin-token", TOKEN, "--admin-listen", &port]);
+    let ann = format!("--auth=digest:{ANN}");
+    assert!(server.run(&["acl", "set", "/app", "auth::cdrwa", &ann]).0);
+    for (http, token, is_allowed) in [
+        (&port, TOKEN, true),
+        (&port, "wrong", false),
+        (&server.stranger.http, TOKEN, false),
+    ] {
+        let caller = Caller {
+            http: http.clone(),
+            ..server.token(token)
+        };
+        let (_, answer) = block_on(caller.http("POST /api/v1/export?path=/app", ""));
+        assert_eq!(answer.contains(DATA), is_allowed, "{http}: {answer}");
+    }
+    let token = format!("--auth=token:{TOKEN}");
+    let output = otterkeeper(&["export", "-o", "-", "/app", &token, "--server", &port]);
+    assert!(String::from_utf8_lossy(&output.stdout).contains(DATA));
+}
+
+#[test]
+fn malformed_credentials_are_not_printed() {
+    for (command, credentials) in [("backup", "token:hunter2"), ("get", "hunter2")] {
+        let output = otterkeeper(&[command, "/a", "--auth", credentials]);
+        let complaint = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            complaint.contains("expected") && !complaint.contains("hunter2"),
+            "{complaint}"
+        );
+    }
+}
+
+#[test]
 fn four_letter_words_open_the_lists_of_clients() {
     let server = Server::start(&["--admin-token", TOKEN, "--four-letter-words=*"]);
     server.walk(&server.stranger, &[Reconfig, Administration, Everything]);

@@ -123,9 +123,13 @@ impl Remote {
 
     /// Opens a session, runs `work` with it and closes it. Prints an error as one line.
     pub(crate) fn run(
-        self,
+        mut self,
         work: impl AsyncFnOnce(&mut Session) -> Result<(), Failure>,
     ) -> anyhow::Result<ExitCode> {
+        // Some commands also send HTTP requests, which need the same rights as the session.
+        if let Some(token) = self.auth.iter().find(|auth| auth.scheme == "token") {
+            self.servers.access.admin_token = Some(token.proof.clone());
+        }
         let runtime = tokio::runtime::LocalRuntime::new()?;
         let outcome = runtime.block_on(async {
             let client = self.connect(&self.servers.server).await?;

@@ -46,7 +46,10 @@ pub(crate) fn in_a_line(
     root: &Command,
     help: impl FnOnce(&str) -> String,
 ) -> String {
-    let text = error.to_string();
+    let mut text = error.to_string();
+    if let Some(secret) = secret(error, root) {
+        text = text.replacen(&format!(" '{secret}'"), "", 1);
+    }
     let lines = text
         .lines()
         .take_while(|line| !line.is_empty())
@@ -84,15 +87,23 @@ fn addressed<'a>(error: &clap::Error, root: &'a Command) -> (String, &'a Command
 /// The environment variable that an invalid value comes from, if it does not come from the command
 /// line.
 fn variable(error: &clap::Error, root: &Command) -> Option<String> {
-    let (name, value) = (
-        text(error, ContextKind::InvalidArg)?,
-        text(error, ContextKind::InvalidValue)?,
-    );
-    let long = name.strip_prefix("--")?.split([' ', '=']).next()?;
-    let variable = option(root, long)?.get_env()?.to_str()?;
+    let (option, value) = invalid_value(error, root)?;
+    let variable = option.get_env()?.to_str()?;
     let comes_from_it = std::env::var(variable).is_ok_and(|set| set.contains(value));
     let is_typed = std::env::args().any(|word| word.contains(value));
     (comes_from_it && !is_typed).then(|| variable.to_owned())
+}
+
+/// An invalid value that must not be printed, such as a password.
+fn secret<'a>(error: &'a clap::Error, root: &'a Command) -> Option<&'a str> {
+    let (option, value) = invalid_value(error, root)?;
+    option.is_hide_env_values_set().then_some(value)
+}
+
+fn invalid_value<'a>(error: &'a clap::Error, root: &'a Command) -> Option<(&'a Arg, &'a str)> {
+    let name = text(error, ContextKind::InvalidArg)?;
+    let long = name.strip_prefix("--")?.split([' ', '=']).next()?;
+    Some((option(root, long)?, text(error, ContextKind::InvalidValue)?))
 }
 
 /// An option of the command or of one below it.

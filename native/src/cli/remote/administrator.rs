@@ -31,5 +31,5 @@ fn digest_user(text: &str) -> Result<String, String> {
         .strip_prefix("digest:")
         .filter(|user| user.contains(':'));
     let user = user.map(str::to_owned);
-    user.ok_or_else(|| "expected digest:USER:PASSWORD".into())
+    user.ok_or_else(|| "expected digest:USER:PASSWORD, or a token in --admin-token".into())
 }

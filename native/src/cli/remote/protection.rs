@@ -45,7 +45,7 @@ pub(crate) struct Access {
         value_name = "@FILE",
         help_heading = HEADING
     )]
-    admin_token: Option<String>,
+    pub(super) admin_token: Option<String>,
     /// The only cluster that may carry out requests.
     #[arg(skip)]
     pub(crate) cluster: Option<String>,

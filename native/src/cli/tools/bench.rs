@@ -94,7 +94,7 @@ pub(crate) struct Args {
     paths: Option<PathBuf>,
     /// Credentials to authenticate with, such as digest:USER:PASSWORD. New znodes get an ACL that
     /// allows only this user.
-    #[arg(long, value_name = "SCHEME:CREDENTIALS", value_parser = auth)]
+    #[arg(long, hide_env_values = true, value_name = "SCHEME:CREDENTIALS", value_parser = auth)]
     #[arg(conflicts_with_all = ["floor", "fsync_probe"])]
     auth: Option<Auth>,
     /// Connect with TLS, verifying servers against the CA certificates in this PEM file.

@@ -8,6 +8,7 @@ use tokio::sync::Notify;
 
 use crate::net::stream::Proof;
 use crate::net::unidentified::Accepted;
+use crate::security::Security;
 
 #[derive(Clone)]
 pub(super) struct Arrival {
@@ -28,9 +29,14 @@ pub(super) struct Arrival {
     pub(super) accepted: Accepted,
 }
 
-#[cfg(test)]
 impl Arrival {
+    /// Whether the admin token overrides ACLs on this port.
+    pub(super) const fn takes_token(&self, security: &Security) -> bool {
+        security.admin_listen.is_none() || self.is_for_administrators
+    }
+
     /// A local connection without a socket.
+    #[cfg(test)]
     pub(super) fn local(proof: Proof) -> Self {
         use core::net::Ipv4Addr;
 

@@ -35,7 +35,7 @@ pub(super) async fn accept(
         return (StatusCode::SERVICE_UNAVAILABLE, why).into_response();
     }
     let security = Arc::clone(&site.security);
-    let takes_token = security.admin_listen.is_none() || arrival.is_for_administrators;
+    let takes_token = arrival.takes_token(&security);
     let options = Options::new(request.uri().query().unwrap_or_default(), takes_token);
     let upgrade = hyper::upgrade::on(&mut request);
     let ticket = arrival.accepted.ticket();

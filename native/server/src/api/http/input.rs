@@ -82,6 +82,14 @@ impl Caller {
         })
     }
 
+    /// Adds an identity of this scheme that has no name.
+    pub(super) fn grant(&mut self, scheme: &str) {
+        self.verified.push(Identity {
+            scheme: scheme.into(),
+            id: String::new(),
+        });
+    }
+
     /// All identities of this client, or the error with which the node would refuse its
     /// credentials.
     pub(super) fn identities(&self, view: View<'_>) -> Result<Vec<Identity>, Error> {

@@ -38,8 +38,13 @@ pub(in crate::api::http) async fn backup(
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     let slot = Slot::take()?;
-    let caller = Caller::new(&site, &arrival, &headers)?;
+    let mut caller = Caller::new(&site, &arrival, &headers)?;
     let (meta, machine) = on_node(&site, async move |_, node| {
+        // The guard has admitted the caller, who may be an administrator without a login. The
+        // node would refuse even the sync without one.
+        for scheme in node.with_view(|view| view.settings().enforce_auth.clone()) {
+            caller.grant(&scheme);
+        }
         catch_up(&node, caller, old).await?;
         let (meta, machine) = node.with_view(|view| view.frozen());
         clearance.covers(&machine)?;

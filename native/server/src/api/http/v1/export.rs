@@ -10,11 +10,13 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::znodes::ExportQuery;
 use otterkeeper_node::request::Error;
+use otterkeeper_node::service::acl::SUPER;
 use tokio::task::spawn_blocking;
 
 use super::backup::catch_up;
 use super::streaming_body::Slot;
 use crate::api::http::arrival::Arrival;
+use crate::api::http::guard::has_token;
 use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node, running};
@@ -28,14 +30,19 @@ pub(in crate::api::http) async fn export(
 ) -> Result<Response, Refusal> {
     check_path(&path)?;
     let slot = Slot::take_for_export()?;
-    let caller = Caller::new(&site, &arrival, &headers)?;
+    let mut caller = Caller::new(&site, &arrival, &headers)?;
+    // With the token, a backup would show the same data.
+    if arrival.takes_token(&site.security) && has_token(&site.security, &headers) {
+        caller.grant(SUPER);
+    }
+    let reader = caller.clone();
     on_node(&site, async move |_, node| {
         // A mirror has no sessions, and is only as fresh as its feed.
         let is_mirror = node.with_view(|view| view.machine().is_mirror());
-        catch_up(&node, caller, old || is_mirror).await
+        catch_up(&node, reader, old || is_mirror).await
     })
     .await?;
-    let frozen = freeze(site, &arrival, path, &headers).await?;
+    let frozen = freeze(site, caller, path).await?;
     let checked = spawn_blocking(move || frozen.check().map(|()| frozen)).await;
     let frozen = checked
         .map_err(|_| Refusal::of(Error::SystemError, "the export"))?
@@ -46,13 +53,7 @@ pub(in crate::api::http) async fn export(
 }
 
 /// Takes a copy-on-write view of the current state, if this client may read it.
-async fn freeze(
-    site: SiteHandle,
-    arrival: &Arrival,
-    root: String,
-    headers: &HeaderMap,
-) -> Result<Frozen, Refusal> {
-    let caller = Caller::new(&site, arrival, headers)?;
+async fn freeze(site: SiteHandle, caller: Caller, root: String) -> Result<Frozen, Refusal> {
     let frozen = site.get(move |site| {
         running(site)?.with_view(|view| {
             let ids = caller.identities(view);
