@@ -164,9 +164,6 @@ fn restoring_on_every_machine_ends_in_one_cluster() {
         panic!("the runbook has two blocks");
     };
     machines.operator.type_in(put_away);
-    machines
-        .operator
-        .type_in("# On every machine\nrm -r /var/lib/otterkeeper/data.old");
     let mistaken = restore.replace("On machine 1", "On every machine");
     machines
         .operator

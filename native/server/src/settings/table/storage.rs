@@ -29,9 +29,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Off,
         purpose: "Memory that this member may use: at least 128 MiB, or 0 for no limit. The tree \
-                  may fill about a quarter of it. The default is the container's limit or the \
-                  machine's memory, which only causes warnings in an upgraded, restored or \
-                  imported cluster.",
+                  may fill a quarter of what exceeds 64 MiB. The default is the container's \
+                  limit or the machine's memory, which only causes warnings in an upgraded, \
+                  restored or imported cluster.",
         caution: "The lowest value among the voters limits the tree. A small budget also lowers \
                   --flight-bytes and --keep-bytes.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {
