@@ -80,9 +80,9 @@ export function sharing({ open, home, browser }) {
     const page = await visit("#/teach");
     await page.getByTestId("print-lock").click();
     await page.getByRole("heading", { name: "The global lock", level: 1 }).waitFor();
-    await page.evaluate(() => { window.print = () => { document.title = "printed"; }; });
+    await page.evaluate(() => { window.print = () => { window.isPrinted = true; }; });
     await page.getByTestId("print-now").click();
-    assert.equal(await page.title(), "printed");
+    assert.equal(await page.evaluate(() => window.isPrinted), true);
     await page.emulateMedia({ media: "print" });
     assert.equal(await page.getByTestId("print-now").isVisible(), false);
     await page.context().close();
