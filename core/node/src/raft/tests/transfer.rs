@@ -287,3 +287,33 @@ fn a_voter_whose_link_broke_is_the_last_choice_until_it_answers() {
     net.heartbeat(1);
     assert_eq!(net.raft(1).fit_successor(), Some(NodeId(2)));
 }
+
+#[test]
+fn an_unfit_voter_is_the_last_choice() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.heartbeat(1);
+    net.step(1, |raft, _, _| raft.unfit = vec![NodeId(2)]);
+    assert_eq!(net.raft(1).fit_successor(), Some(NodeId(3)));
+    net.step(1, |raft, _, _| raft.unfit.push(NodeId(3)));
+    assert_eq!(net.raft(1).fit_successor(), None);
+}
+
+#[test]
+fn the_nearest_voter_is_chosen_unless_the_difference_is_noise() {
+    for (round_trips_ms, expected) in [([20, 10], 3), ([14, 11], 2), ([11, 20], 2)] {
+        let mut net = Net::new(3);
+        net.elect(1);
+        net.heartbeat(1);
+        net.step(1, |raft, _, _| {
+            let State::Leader(leadership) = &mut raft.state else {
+                panic!("the first member leads");
+            };
+            for (peer, ms) in leadership.peers.iter_mut().zip(round_trips_ms) {
+                peer.round_trip = Some(Span::from_ms(ms));
+            }
+        });
+        let successor = net.raft(1).fit_successor();
+        assert_eq!(successor, Some(NodeId(expected)), "{round_trips_ms:?}");
+    }
+}
