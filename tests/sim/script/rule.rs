@@ -40,7 +40,7 @@ const TRAPS: &[Trap] = &[
     ("2.1.5", "term and vote are written before entries", Story),
     ("2.1.6", "a failed fsync is terminal", Tests(&[("tests/storage/crash.rs", "a_failed_sync_is_terminal")])),
     ("2.1.7", "replay redoes truncations", Tests(&[("tests/storage/crash.rs", "replay_redoes_truncations")])),
-    ("2.1.8", "a torn tail is not corruption", Tests(&[("tests/storage/crash.rs", "a_torn_tail_is_told_once")])),
+    ("2.1.8", "a torn tail is not corruption", Tests(&[("tests/storage/crash/torn_tail.rs", "a_torn_tail_is_told_once")])),
     ("2.2.1", "only entries of the own term are counted", Story),
     ("2.2.2", "a follower commits what the message proved", Story),
     ("2.2.3", "only a real conflict truncates", Story),
