@@ -159,7 +159,7 @@ impl AnyRecipe {
         }
     }
 
-    /// Why the recipe has failed, if the server was not the cause.
+    /// Why the recipe has failed, if its error does not explain that.
     pub(crate) fn refusal(&self) -> Option<&'static str> {
         match self {
             Self::Lock(lock) => lock.refusal(),
