@@ -77,7 +77,7 @@ fn a_torn_tail_is_told_once() {
         ..synced(Vec::new())
     };
     wal.append([vote]).unwrap();
-    // The opening record and the vote lie in the two sectors before these groups.
+    // The opening record and the vote are in the two sectors before these groups.
     wal.append([unsynced(1)]).unwrap();
     wal.append([unsynced(2)]).unwrap();
     drop(wal);
@@ -110,7 +110,7 @@ fn a_torn_tail_stays_away_after_a_failed_recovery() {
     };
     let open = || Wal::open(disk.clone(), SALT, SEGMENT_BYTES);
     let (mut wal, _) = open().unwrap();
-    // The opening record lies in the sector before these groups, and the first of them is torn.
+    // The opening record is in the sector before these groups, and the first of them is torn.
     wal.append([unsynced(1)]).unwrap();
     wal.append([unsynced(2)]).unwrap();
     drop(wal);
