@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
 spec:
   # As many as the cluster can spare, but at least one so that nodes can be drained.
   maxUnavailable: 1
@@ -31,10 +31,10 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
 data:
   REPLICAS: "3"
-  TEMPLATE: "1cb7bdd93505fd9be71eb409c11e07c6db229a306c2fdb4f680fb2c32a7d51cb"
+  TEMPLATE: "14763af84b2f3dcb33039d80d520fc6b8c57929db80f51d8cc87de91f292120f"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
@@ -47,7 +47,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
 spec:
   selector: { app: otterkeeper }
   ports:
@@ -65,7 +65,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -84,7 +84,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   annotations:
     otterkeeper/tls: disabled
 spec:
@@ -104,7 +104,7 @@ spec:
         app.kubernetes.io/instance: otterkeeper
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: otterkeeper
-        app.kubernetes.io/version: 0.2.0
+        app.kubernetes.io/version: 0.3.0
     spec:
       affinity:
         podAntiAffinity:
@@ -130,7 +130,7 @@ spec:
           secret: { secretName: "otterkeeper" }
       containers:
         - name: otterkeeper
-          image: "otterkeeper:0.2.0"
+          image: "otterkeeper:0.3.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy/helm/otterkeeper"
 SERVER = os.environ["OTTERKEEPER_BIN"]
 # The tag of the image that has the last release's server.
-RELEASE = "0.1.6"
+RELEASE = "0.2.0"
 SUBNET = random.randrange(16, 250)
 ADDRESSES = (f"127.{SUBNET}.{number // 250}.{number % 250 + 1}" for number in itertools.count())
 

@@ -21,14 +21,11 @@ use crate::repo::documentation::texts;
 
 /// The only breaks of these programs, each with an upgrade step in the changelog: the file in the
 /// release, its text, and what the step makes of that text.
-const UPGRADE_STEPS: &[(&str, &str, &str)] = &[(
-    "docs/recovery.md",
-    "systemctl start otterkeeper\n# Anywhere\nuntil",
-    "rm /etc/otterkeeper/otterkeeper.toml.cluster\nsystemctl start otterkeeper\n# Anywhere\nuntil",
-)];
+const UPGRADE_STEPS: &[(&str, &str, &str)] = &[];
 
-const DEPENDENCIES: [&str; 4] = [
+const DEPENDENCIES: [&str; 5] = [
     "futures_util",
+    "getrandom",
     "otterkeeper_client",
     "otterkeeper_core",
     "tokio",
@@ -68,7 +65,11 @@ impl Compiler {
         let mut libraries = BTreeSet::new();
         for message in messages.lines().flat_map(serde_json::from_str::<Value>) {
             let name = message["target"]["name"].as_str().unwrap_or_default();
-            let is_dependency = DEPENDENCIES.contains(&name) && message["executable"].is_null();
+            // Other libraries bring older versions of this one.
+            let is_older =
+                name == "getrandom" && !message["package_id"].to_string().contains("@0.4.");
+            let is_dependency =
+                DEPENDENCIES.contains(&name) && !is_older && message["executable"].is_null();
             let files = message["filenames"].as_array().into_iter().flatten();
             for file in files.filter_map(Value::as_str) {
                 let folder = Path::new(file).with_file_name("");
@@ -135,11 +136,11 @@ fn an_exported_test_runs() {
 #[ignore = "needs the last release: cargo xtask test programs"]
 fn the_examples_of_the_client_run() {
     const PACKAGE: &str = "native/client";
-    let names = ["getting_started", "load", "lock", "watch"];
+    let names = ["getting_started", "load", "lock", "shards", "watch"];
     let examples = texts(&checkout().join(PACKAGE).join("examples"));
     assert_eq!(examples.len(), names.len());
     let compiler = Compiler::new();
-    let [mut guide, mut load, mut lock, mut watch] =
+    let [mut guide, mut load, mut lock, mut shards, mut watch] =
         names.map(|name| compiler.example(PACKAGE, name));
     let cluster = Cluster::start(1);
     let server = &*cluster.member(0).http;
@@ -152,6 +153,9 @@ fn the_examples_of_the_client_run() {
     shows("version 0: first");
     wait_for_success(&["set", "/example", "news", "--server", server]);
     shows("version 1: news");
+    let shards = Process::logged("shards", shards.arg(server));
+    let works = |log: &String| log.contains("begins on 64 shards");
+    wait_until("it owns all shards", || shards.log(), works);
     assert!(guide.ends().success() && guide.log().contains("step 10 with"));
 }
 

@@ -2,6 +2,6 @@ apiVersion: v2
 name: otterkeeper
 description: A coordination service with ZooKeeper's data model and protocol
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 keywords: [zookeeper, raft, coordination]

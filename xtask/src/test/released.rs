@@ -8,8 +8,8 @@ use anyhow::{Context, Result};
 
 use crate::step::Step;
 
-const VERSION: &str = "0.1.6";
-const COMMIT: &str = "64a62b3488594a7fc2da8a90ccb009ce2015127b";
+const VERSION: &str = "0.2.0";
+const COMMIT: &str = "3d21cf67a1d29d1eca78fe064ef9e49f937b5e45";
 /// What to do if a commit is missing.
 pub(crate) const NEEDS_HISTORY: &str =
     "a shallow clone lacks the last release: run `git fetch --unshallow`";
