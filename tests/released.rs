@@ -18,7 +18,7 @@ use otterkeeper_tests::process::{Cluster, wait_until};
 use crate::server::lifecycle::get;
 
 /// The feature level to which older clusters rise by themselves.
-const LEVEL: u64 = 5;
+const LEVEL: u64 = 6;
 
 #[track_caller]
 fn wait_for_level(cluster: &Cluster, number: usize, level: u64) {

@@ -1,10 +1,12 @@
 //! Elections keep no dead client's session alive, and end no live one. The simulator checks each
 //! mark, renewal and expiry on the way.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::id::{Index, NodeId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Span;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::sim::{ClientId, LinkProfile, Sim, SimAction, SimSettings};
+use otterkeeper_node::config::OLDEST_LEVEL;
 
 const DEAD: ClientId = ClientId(1);
 const LIVE: ClientId = ClientId(2);
@@ -21,6 +23,9 @@ fn pass(sim: &mut Sim, ms: u64) {
 fn cluster(seed: u64, level: u32, timeout_ms: u32) -> Sim {
     let mut settings = SimSettings::as_shipped(3);
     (settings.level, settings.link) = (level, LinkProfile::new(0, 2));
+    if level < OLDEST_LEVEL {
+        (settings.begins_after, settings.planted) = (Index(100), Some(Flaw::OldLevelKept));
+    }
     let mut sim = Sim::launch(settings, seed);
     pass(&mut sim, 1_000);
     for client in [DEAD, LIVE] {

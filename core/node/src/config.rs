@@ -38,7 +38,7 @@ pub const FEATURE_LEVEL: u32 = 6;
 
 /// The feature level to which a leader raises older data by itself: the [`FEATURE_LEVEL`] of the
 /// previous release. Every peer must support it, and no cluster is founded below it.
-pub const OLDEST_LEVEL: u32 = 5;
+pub const OLDEST_LEVEL: u32 = 6;
 
 /// The feature level from which a session's silence carries over to the next leader.
 pub(crate) const SILENCE_LEVEL: u32 = 6;

@@ -1,6 +1,6 @@
 //! What 0.1.6 left: an ordinary cluster, and one that it has run at feature level 3.
 
-use otterkeeper_tests::process::{Request, wait_until};
+use otterkeeper_tests::process::wait_until;
 
 use super::{
     Fixture, ORDINARY_0_1_0, RESTORED_0_1_1, assert_writes_continue, import_with_quota, restore,
@@ -23,30 +23,6 @@ const PROMOTING: Fixture = Fixture {
 fn ordinary_members_continue() {
     let (_ports, cluster) = ORDINARY.serve();
     assert_writes_continue(&ORDINARY, &cluster);
-}
-
-#[test]
-fn http_writes_check_their_etags_below_level_6() {
-    let (_ports, cluster) = ORDINARY.serve();
-    let send = |method: &str, header: &str| {
-        let request = Request::new(
-            &cluster.member(0).http,
-            &format!("{method} /api/v1/znodes/new"),
-        );
-        request.headers([header]).send().unwrap()
-    };
-    let create = || {
-        let head = send("PUT", "If-None-Match: *").head.to_lowercase();
-        let tag = head.lines().find_map(|line| line.strip_prefix("etag: "));
-        format!("If-Match: {}", tag.unwrap())
-    };
-    let first = create();
-    assert_eq!(send("DELETE", &first).code, 204);
-    let second = create();
-    assert_eq!(
-        [first, second].map(|tag| send("DELETE", &tag).code),
-        [412, 204]
-    );
 }
 
 #[test]

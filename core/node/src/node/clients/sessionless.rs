@@ -145,9 +145,6 @@ mod tests {
     fn started() -> Alone {
         let mut alone = Alone::new();
         alone.open();
-        let level = crate::config::FEATURE_LEVEL;
-        alone.step(vec![NodeInput::RaiseLevel { tag: 0, level }]);
-        alone.pass(100);
         alone
     }
 

@@ -97,9 +97,9 @@ fn a_confirmation_without_a_later_heartbeat_is_reported() {
 
 #[test]
 fn an_expiry_too_soon_after_the_election_is_reported() {
-    // From level 6 on, the session's mark would justify the expiry.
+    // In server mode, the session's mark would justify the expiry.
     let mut settings = SimSettings::as_shipped(3);
-    settings.level = 5;
+    settings.node.server_mode = false;
     let mut sim = cluster_with(settings);
     sim.intervene(&SimAction::KillClient(CLIENT));
     pass(&mut sim, 1_000);
