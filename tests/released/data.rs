@@ -64,7 +64,7 @@ pub(super) const RESTORED_0_1_1: Fixture = Fixture {
     founders: 1,
     port: 28_500,
 };
-pub(super) const MIRRORED_0_1_1: Fixture = Fixture {
+const MIRRORED_0_1_1: Fixture = Fixture {
     folder: "0.1.1/mirrored",
     port: 28_700,
     ..RESTORED_0_1_1

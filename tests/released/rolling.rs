@@ -5,18 +5,17 @@ use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::Arc;
 use std::thread::spawn;
 
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, free_address, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
 use serde_json::Value;
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, CreateMode, CreateOptions, Error};
 
-use super::data::{MIRRORED_0_1_1, RESTORED_0_1_1};
+use super::data::RESTORED_0_1_1;
 use super::{LEVEL, unpack, wait_for_level};
 use crate::server::lifecycle::{get, run, wait_for_state};
 use crate::zookeeper::foreign::secured;
@@ -174,9 +173,10 @@ fn a_cluster_rolls_to_this_version_and_back() {
     });
 }
 
+/// The release leaves this cluster at level 5.
 #[test]
 #[ignore = "needs the last release: cargo xtask test rollout"]
-fn a_cluster_at_level_3_serves_throughout_and_rises_once_its_leader_is_upgraded() {
+fn a_cluster_at_level_5_rises_once_its_leader_is_upgraded_and_rolls_back() {
     let cluster = Cluster::prepare_secure(3, "");
     unpack("0.1.2/restored/members.tar.gz", cluster.folder());
     under_load(cluster, |cluster, load| {
@@ -184,42 +184,63 @@ fn a_cluster_at_level_3_serves_throughout_and_rises_once_its_leader_is_upgraded(
         roll(cluster, &[first, second], binary(), load);
         for number in [first, second] {
             operate(cluster, number, "set /restored upgraded");
-            wait_for_level(cluster, number, 3);
+            wait_for_level(cluster, number, 5);
         }
         roll(cluster, &[leader], binary(), load);
         (0..3).for_each(|number| wait_for_level(cluster, number, LEVEL));
+        roll(cluster, &leader_last(cluster), &release(), load);
     });
 }
 
-/// Without leases, the release's leader could expire a session that this member still serves.
 #[test]
 #[ignore = "needs the last release: cargo xtask test rollout"]
-fn an_upgraded_member_serves_no_session_until_level_1_or_2_is_raised() {
-    for (fixture, level) in [(RESTORED_0_1_1, 1), (MIRRORED_0_1_1, 2)] {
-        let (_ports, mut cluster) = fixture.prepare();
-        cluster.set_binary(&release());
-        cluster.run_all();
-        cluster.wait_all();
-        let [upgraded, ..] = leader_last(&cluster);
-        replace(&mut cluster, upgraded, binary());
-        wait_for_level(&cluster, upgraded, level);
+fn at_level_5_an_upgraded_member_refuses_http_writes_and_names_the_remedy() {
+    let (_ports, mut cluster) = RESTORED_0_1_1.prepare();
+    cluster.set_binary(&release());
+    cluster.run_all();
+    cluster.wait_all();
+    let [upgraded, ..] = leader_last(&cluster);
+    replace(&mut cluster, upgraded, binary());
+    wait_for_level(&cluster, upgraded, 5);
+    RESTORED_0_1_1.assert_served_by(&cluster, upgraded);
 
-        let server = &cluster.member(upgraded).http;
-        let readiness = || http(server, "GET", "/readyz").unwrap_or_default();
-        wait_until("it names the remedy", readiness, |(status, reason)| {
-            *status == 503 && reason.contains("cluster raise-level")
-        });
-        let refused = otterkeeper(&["create", "/refused", "--server", server]);
-        let reason = String::from_utf8_lossy(&refused.stderr);
-        assert!(
-            !refused.status.success() && reason.contains("cluster raise-level"),
-            "{reason}"
-        );
+    let server = &cluster.member(upgraded).http;
+    let put = || http(server, "PUT", "/api/v1/znodes/new").expect("it serves");
+    let (status, reason) = put();
+    assert!(
+        status == 503 && reason.contains("cluster raise-level"),
+        "{reason}"
+    );
+    let doctor = || otterkeeper(&["doctor", "--server", server]).stdout;
+    wait_until("doctor asks for the raise", doctor, |findings| {
+        String::from_utf8_lossy(findings).contains("refuse writes over HTTP")
+    });
 
-        run(&cluster, upgraded, "cluster raise-level");
-        wait_for_level(&cluster, upgraded, LEVEL);
-        fixture.assert_served_by(&cluster, upgraded);
-    }
+    run(&cluster, upgraded, "cluster raise-level");
+    wait_for_level(&cluster, upgraded, LEVEL);
+    assert_eq!(put().0, 201);
+}
+
+/// The release proves such a secret twice, with and without its whitespace.
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn both_versions_share_a_secret_with_whitespace_and_report_a_wrong_one() {
+    let mut cluster = Cluster::prepare(3, &[]);
+    let start = |cluster: &mut Cluster, number, program: &Path, secret: &str| {
+        cluster.set_binary(program);
+        cluster.run_with(number, |server| server.args(["--member-secret", secret]));
+    };
+    let secret = " the secret of these members \n";
+    start(&mut cluster, 0, binary(), secret);
+    start(&mut cluster, 1, &release(), secret);
+    start(&mut cluster, 2, &release(), "the secret of other members");
+    let log = || cluster.log(2);
+    wait_until("the release reads the refusal", log, |log| {
+        log.contains("it has a different --member-secret")
+    });
+    cluster.stop(2);
+    start(&mut cluster, 2, binary(), secret);
+    cluster.wait_all();
 }
 
 #[test]
@@ -247,29 +268,4 @@ fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
         run(&cluster, 2, "cluster replace 3");
         run(&cluster, 2, "get /kept");
     }
-}
-
-#[test]
-#[ignore = "needs the last release: cargo xtask test rollout"]
-fn one_admin_port_of_the_release_leads_to_its_leader() {
-    let ports = [(); 3].map(|()| free_address());
-    let mut cluster = Cluster::prepare(3, &[]);
-    cluster.set_binary(&release());
-    for (number, port) in ports.iter().enumerate() {
-        cluster.run_with(number, |server| server.args(["--admin-listen", port]));
-    }
-    cluster.wait_all();
-    let follower = (cluster.wait_for_leader() + 1) % 3;
-    let id = (follower + 1).to_string();
-    let transfer = || {
-        let words = ["cluster", "transfer", &id, "--server", &ports[follower]];
-        Command::new(binary())
-            .args(words)
-            .output()
-            .expect("it runs")
-    };
-    wait_until("the transfer succeeds", transfer, |output| {
-        output.status.success()
-    });
-    assert_eq!(cluster.wait_for_leader(), follower);
 }

@@ -53,7 +53,7 @@ pub use self::changes::ChangeCheck;
 use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::demands::{Demands, PeerTrust};
-pub use self::greeting::{Greeting, NoReply, Process, Refusal};
+pub use self::greeting::{Greeting, NoReply, Process};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
 pub use self::logins::Logins;
 pub use self::old_copies::Mark;

@@ -44,6 +44,6 @@ mod taker;
 #[doc(hidden)]
 pub use self::parents::Parents;
 #[doc(hidden)]
-pub use self::runner::{Protection, Runner, RunnerOutput};
+pub use self::runner::{Runner, RunnerOutput};
 pub use self::set::{RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet};
 pub use self::steps::{Out, Recipe, RecipeStatus};

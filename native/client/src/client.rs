@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index as Zxid, SessionId};
 use otterkeeper_protocol::client::{ClientConfig, Outcome};
-use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchMode,
 };
@@ -39,6 +38,7 @@ pub struct Client {
     /// program's futures or guards, and the task receives them without blocking.
     orders: mpsc::UnboundedSender<Order>,
     attachment: Arc<Mutex<Attachment>>,
+    default_acl: Arc<[Acl]>,
     servers: Arc<[String]>,
     /// The timeout of a request, across all connections on which it is sent.
     request_timeout: Duration,
@@ -74,10 +74,8 @@ impl Client {
         let (orders, inbox) = mpsc::unbounded_channel();
         let client = Self {
             orders,
-            attachment: Arc::new(Mutex::new(Attachment {
-                protection: options.protection,
-                ..Attachment::default()
-            })),
+            attachment: Arc::default(),
+            default_acl: options.default_acl.into(),
             servers: Arc::clone(&servers),
             request_timeout: options.request_timeout,
             is_local: false,
@@ -168,10 +166,7 @@ impl Client {
     }
 
     pub(crate) fn default_acl(&self) -> Vec<Acl> {
-        match &self.attachment().protection {
-            Protection::Fixed(acl) => acl.clone(),
-            Protection::Open | Protection::Inherit => Acl::inherited(),
-        }
+        self.default_acl.to_vec()
     }
 
     /// Subscribes to session and watch events, starting now. The persistent watches of recipes and
@@ -200,9 +195,6 @@ impl Client {
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends
     /// first, or if the client is closed.
     pub async fn call(&self, mut request: Request) -> Result<Reply, ClientError> {
-        if matches!(request, Request::Auth { .. }) {
-            self.attachment().protection.authenticate();
-        }
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
             request,

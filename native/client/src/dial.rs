@@ -70,10 +70,6 @@ pub struct Tls {
 }
 
 impl Tls {
-    pub(crate) const fn has_certificate(&self) -> bool {
-        self.certificate.is_some()
-    }
-
     /// Creates settings that verify servers against the system's trust store.
     #[must_use]
     pub fn new() -> Self {

@@ -2,7 +2,6 @@
 
 use core::time::Duration;
 
-use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::Acl;
 
 use crate::dial::Tls;
@@ -17,7 +16,7 @@ pub struct ConnectOptions {
     pub(crate) connect_timeout: Duration,
     pub(crate) request_timeout: Duration,
     pub(crate) tls: Option<Tls>,
-    pub(crate) protection: Protection,
+    pub(crate) default_acl: Vec<Acl>,
 }
 
 impl ConnectOptions {
@@ -31,7 +30,7 @@ impl ConnectOptions {
             connect_timeout: Duration::from_secs(8),
             request_timeout: Duration::from_secs(15),
             tls: None,
-            protection: Protection::Open,
+            default_acl: Acl::inherited(),
         }
     }
 
@@ -72,9 +71,6 @@ impl ConnectOptions {
     /// Enables TLS.
     #[must_use]
     pub fn tls(mut self, tls: Tls) -> Self {
-        if tls.has_certificate() {
-            self.protection.authenticate();
-        }
         self.tls = Some(tls);
         self
     }
@@ -85,7 +81,7 @@ impl ConnectOptions {
     /// parent, they are open.
     #[must_use]
     pub fn default_acl(mut self, acl: Vec<Acl>) -> Self {
-        self.protection = Protection::Fixed(acl);
+        self.default_acl = acl;
         self
     }
 

@@ -76,7 +76,7 @@ impl Client {
             .orders()
             .send(Order::AddRecipe(id, recipe.watched_paths(), sender));
         Running {
-            runner: Runner::new(recipe),
+            runner: Runner::new(recipe, self.default_acl()),
             id,
             client: self.clone(),
             events,
@@ -126,7 +126,6 @@ impl<R: Recipe> Running<R> {
 
     fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Event>)) {
         let mut out = RunnerOutput::default();
-        self.runner.protection = self.client.attachment().protection.clone();
         act(&mut self.runner, &mut out);
         for (id, request) in out.requests {
             let asker = Asker::Recipe(self.id, id);

@@ -13,7 +13,6 @@ use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::part_arrived;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::Routes;
-use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response, WatchEvent};
 use otterkeeper_protocol::wire::client::ServerFrame;
 use tokio::sync::{mpsc, oneshot};
@@ -47,7 +46,6 @@ pub(crate) struct Attachment {
     pub(crate) refusal: Option<(Error, String)>,
     /// The cause that the server gave for the end of the latest connection.
     pub(crate) disconnect: Option<String>,
-    pub(crate) protection: Protection,
     /// Why the client has closed by itself.
     pub(crate) failure: Option<&'static str>,
     pub(crate) is_gone: bool,

@@ -17,6 +17,7 @@ use otterkeeper_api::doctor::Level;
 use otterkeeper_api::members::Member;
 use otterkeeper_api::names::{Role, State};
 use otterkeeper_api::status::{Status, Warning};
+use otterkeeper_node::config::OLDEST_LEVEL;
 
 use self::answers::{
     Answers, NoStatus, reachable, refusals, several_clusters, stale_addresses, statuses,
@@ -229,8 +230,13 @@ fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Find
     };
     let newest = leader.members.iter().map(newest).min()??;
     (level < newest).then(|| {
+        let when = if level < OLDEST_LEVEL {
+            "until it is raised, members newer than 0.2.0 refuse writes over HTTP, so"
+        } else {
+            "once you are sure that you will not downgrade,"
+        };
         let text = format!(
-            "the cluster is at feature level {level}, and all members support level {newest}: once you are sure that you will not downgrade, run `otterkeeper cluster raise-level`"
+            "the cluster is at feature level {level}, and all members support level {newest}: {when} run `otterkeeper cluster raise-level`"
         );
         (Level::Warning, text)
     })
@@ -498,17 +504,25 @@ mod tests {
             member(2, "follower"),
             member(3, "follower"),
         ];
-        all[0]["feature_level"] = 5.into();
         let usual = [(Level::Good, "is the leader"), (Level::Good, "1 more")];
-        for upgraded in 0..3 {
-            check(&all, &usual);
-            all[upgraded]["newest_feature_level"] = 6.into();
+        for (level, advice) in [
+            (
+                OLDEST_LEVEL - 1,
+                "refuse writes over HTTP, so run `otterkeeper cluster raise-level`",
+            ),
+            (
+                OLDEST_LEVEL,
+                "will not downgrade, run `otterkeeper cluster raise-level`",
+            ),
+        ] {
+            all[0]["feature_level"] = level.into();
+            for upgraded in 0..3 {
+                check(&all, &usual);
+                all[upgraded]["newest_feature_level"] = (level + 1).into();
+            }
+            check(&all, &[usual[0], usual[1], (Level::Warning, advice)]);
         }
-        check(
-            &all,
-            &[usual[0], usual[1], (Level::Warning, "cluster raise-level")],
-        );
-        all[0]["feature_level"] = 6.into();
+        all[0]["feature_level"] = (OLDEST_LEVEL + 1).into();
         check(&all, &usual);
     }
 }

@@ -133,29 +133,24 @@ impl Secret {
     /// # Errors
     /// If the file cannot be read, or the secret is empty.
     pub fn read(text: &str) -> Result<Self, String> {
-        let secret = match text.strip_prefix('@') {
+        let bytes;
+        let text = match text.strip_prefix('@') {
             Some(file) => {
-                let bytes = fs::read(file).map_err(|error| format!("@{file}: {error}"))?;
-                text_of(&bytes).map_err(|why| format!("@{file}: {why}"))?;
-                Self(String::from_utf8_lossy(&bytes).into_owned())
+                bytes = fs::read(file).map_err(|error| format!("@{file}: {error}"))?;
+                text_of(&bytes).map_err(|why| format!("@{file}: {why}"))?
             }
-            None => Self(text.to_owned()),
+            None => text,
         };
-        match secret.text() {
+        match text.trim_start_matches('\u{FEFF}').trim() {
             "" => Err("is empty".into()),
-            _ => Ok(secret),
+            value => Ok(Self(value.to_owned())),
         }
     }
 
     /// The value, without a byte-order mark and surrounding whitespace. It must not reach a log or
     /// an error.
     pub(crate) fn text(&self) -> &str {
-        self.0.trim_start_matches('\u{FEFF}').trim()
-    }
-
-    /// The value as versions up to 0.1.1 read it, whose members must still recognise this one.
-    pub(crate) fn untrimmed(&self) -> &str {
-        self.0.trim_end_matches(['\r', '\n'])
+        &self.0
     }
 
     /// The value as a bearer token.

@@ -150,7 +150,6 @@ export class Client {
         : ["digest", credentials.user, credentials.password];
     if (parts.some((part) => typeof part !== "string"))
       throw new TypeError("credentials need a user and a password, or a token");
-    this.#session.run((engine) => engine.authenticated());
     await this.#session.call({ Auth: { scheme, proof: toBytes(parts.join(":")) } }, [""], signal);
   }
 

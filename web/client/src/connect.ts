@@ -86,9 +86,6 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   try {
     await abortable(attach(session, connectTimeout), signal);
     if (auth) await client.authenticate(auth, { signal });
-    // Only the server knows whether TLS has presented a certificate.
-    const { Identities } = await session.call("WhoAmI", [], signal);
-    if (Identities.some(({ scheme }) => scheme !== "ip")) engine.authenticated();
     return client;
   } catch (error) {
     await session.close(0);

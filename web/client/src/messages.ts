@@ -62,9 +62,8 @@ export const EVENTS = {
   NodeChildrenChanged: "children",
 } as const;
 
-const OPEN: Acl = { scheme: "world", id: "anyone", permissions: "cdrwa" };
 /** How the protocol asks the server for the parent's ACL. */
-export const INHERITED: Acl[] = [OPEN, OPEN];
+export const INHERITED: Acl[] = [{ scheme: "parent", id: "", permissions: "cdrwa" }];
 const BITS: Record<string, number> = { c: 4, d: 8, r: 1, w: 2, a: 16 };
 const MODES = { persistent: "Persistent", ephemeral: "Ephemeral", container: "Container" };
 const FIELDS: Record<string, string> = {

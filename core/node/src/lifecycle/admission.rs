@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::greeting::{Greeting, Process, Refusal};
+use super::greeting::{Greeting, Process};
 use super::record::{State, Uid};
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
@@ -28,25 +28,24 @@ impl Lifecycle {
         peer: &Greeting,
         connected: Option<&Connected>,
         node: Option<View<'_>>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), String> {
         self.now = self.now.max(now);
-        self.check_takes_peers(node).map_err(Refusal::temporary)?;
+        self.check_takes_peers(node)?;
         let (from, own) = (peer.from, self.settings.id);
         if peer.to != own {
-            return Err(Refusal::temporary(format!(
+            return Err(format!(
                 "member {from} expects member {} at this address, but this is member {own}: check \
                  --peer",
                 peer.to
-            )));
+            ));
         }
         if let Some(connected) = connected {
             self.refuse_twin(peer, connected)
-                .inspect_err(|refusal| self.note_twin(peer, &refusal.message))?;
+                .inspect_err(|message| self.note_twin(peer, message))?;
         }
         self.note_rival(peer, node);
-        self.compare_levels(peer, node)
-            .map_err(Refusal::temporary)?;
-        let outcome = match (&self.record.state, &peer.cluster) {
+        self.compare_levels(peer, node)?;
+        match (&self.record.state, &peer.cluster) {
             _ if self.has_stopped => Err(format!("member {own} is stopping")),
             (State::Empty | State::Waiting(_), None) => self.meet_empty(peer),
             (State::Empty | State::Waiting(_), Some(theirs)) => self.meet_cluster(theirs, peer),
@@ -57,18 +56,17 @@ impl Lifecycle {
             (State::Member(_), _) if self.is_old_copy() => Err(format!(
                 "member {own} runs on an old copy of its data: see its log"
             )),
-            (State::Member(_), _) => return self.admit_member(peer, node),
+            (State::Member(_), _) => self.admit_member(peer, node),
             (State::Yielded { .. }, _) => Err(format!(
                 "member {own} has yielded to an older cluster: see its log"
             )),
             (State::Filling(_) | State::Recovering(_), _) => {
                 Err(format!("member {own} has not started yet"))
             }
-        };
-        outcome.map_err(Refusal::temporary)
+        }
     }
 
-    fn admit_member(&mut self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), Refusal> {
+    fn admit_member(&mut self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {
         let (from, since) = (peer.from, Index(peer.since));
         let Some(node) = node else {
             if self
@@ -78,30 +76,22 @@ impl Lifecycle {
             {
                 return Ok(());
             }
-            return Err(Refusal::temporary(format!(
-                "member {} has not started yet",
-                peer.to
-            )));
+            return Err(format!("member {} has not started yet", peer.to));
         };
         if let Err(message) = node.admits(from, peer.replica.number(), since) {
             let member = node.configuration().member(from);
             let had_data = member.is_some_and(|member| member.replica != ReplicaId::NOT_STARTED);
             if !had_data || peer.cluster.is_some() {
-                return Err(Refusal::temporary(message));
+                return Err(message);
             }
-            let message = format!(
+            return Err(format!(
                 "member {from} has an empty data directory, so it has forgotten its votes and \
                  entries: run `otterkeeper cluster replace {from}`"
-            );
-            return Err(Refusal {
-                message,
-                r#final: true,
-            });
+            ));
         }
         self.refuse_proven_twin(peer, node)?;
         self.refuse_if_old_copy(peer, node)?;
-        self.refuse_stranger(peer, node)
-            .map_err(Refusal::temporary)?;
+        self.refuse_stranger(peer, node)?;
         self.clear_twin(peer);
         self.note_logins(peer);
         if node.configuration_index() < since {
@@ -112,7 +102,7 @@ impl Lifecycle {
     }
 
     /// If two processes claim to be the same member, refuses the one that is not connected yet.
-    fn refuse_twin(&self, peer: &Greeting, connected: &Connected) -> Result<(), Refusal> {
+    fn refuse_twin(&self, peer: &Greeting, connected: &Connected) -> Result<(), String> {
         let Some(other) = peer.process.as_ref() else {
             return Ok(());
         };
@@ -121,21 +111,15 @@ impl Lifecycle {
         if is_foreign || other.id == connected.process.id {
             return Ok(());
         }
-        let is_copy = connected.replica == peer.replica;
-        let remedy = if is_copy {
+        let remedy = if connected.replica == peer.replica {
             "one uses a copy of the other's data directory. Stop the copy"
         } else {
             "start one of them with a different --id"
         };
-        Err(Refusal {
-            message: format!(
-                "{} and {} both claim to be member {}: {remedy}",
-                connected.process.place, other.place, peer.from
-            ),
-            // A restarted member may be back before its old connections have closed, so it may
-            // retry. For an empty server with a member's ID, retrying is pointless.
-            r#final: !is_copy && self.cluster().is_some(),
-        })
+        Err(format!(
+            "{} and {} both claim to be member {}: {remedy}",
+            connected.process.place, other.place, peer.from
+        ))
     }
 
     /// Checks the reply of a server that is to become a member.

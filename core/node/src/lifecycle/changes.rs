@@ -76,11 +76,6 @@ impl ChangeCheck<'_> {
     /// If there is none, or the remaining changes need that member.
     pub fn cancel(&self, id: NodeId) -> Result<Reconfigure, String> {
         let machine = self.node.machine();
-        if !machine.has_lasting_changes() {
-            let why = "cancelling needs feature level 4; until then, a change is abandoned after a \
-                       minute";
-            return Err(why.into());
-        }
         let seat = |of: &Configuration| of.member(id).map(|member| (member.replica, member.role));
         if seat(self.settled()) == seat(machine.members().wanted()) {
             return Err(format!("no change of member {id} is pending"));

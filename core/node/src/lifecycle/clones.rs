@@ -4,7 +4,7 @@
 use alloc::string::String;
 
 use super::Lifecycle;
-use super::greeting::{Greeting, Process, Refusal};
+use super::greeting::{Greeting, Process};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
 use crate::node::View;
@@ -88,14 +88,14 @@ impl Lifecycle {
         &mut self,
         peer: &Greeting,
         node: View<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), String> {
         if self.is_at_unknown_address(peer, node)
             && let Some(twin) = self.twins.get_mut(&peer.from)
             && twin.process == peer.process
             && twin.met_at > twin.since + PROVEN_AFTER
         {
             twin.met_at = self.now;
-            return Err(Refusal::temporary(&twin.message));
+            return Err(twin.message.clone());
         }
         Ok(())
     }

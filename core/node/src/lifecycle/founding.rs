@@ -295,7 +295,7 @@ mod tests {
         for mut server in [empty_server(1), founder_with(FEATURE_LEVEL)] {
             for supports in 0..OLDEST_LEVEL {
                 let outcome = server.admit(NOW, &greeting(supports), None, None);
-                let message = outcome.expect_err("it is too old").message;
+                let message = outcome.expect_err("it is too old");
                 assert!(message.ends_with("upgrade member 2"), "{message}");
                 assert_eq!(server.vet(&greeting(supports), None), Err(message));
             }
@@ -309,7 +309,7 @@ mod tests {
             ..greeting(FEATURE_LEVEL + 1)
         };
         let outcome = empty_server(1).admit(NOW, &peer, None, None);
-        let message = outcome.expect_err("it is too new").message;
+        let message = outcome.expect_err("it is too new");
         assert!(message.ends_with("upgrade member 1"), "{message}");
     }
 }

@@ -45,9 +45,8 @@ pub struct Greeting {
     /// Present while its cluster may be a mirror.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub logins: Option<Logins>,
-    /// Absent up to release 0.1.6.
-    pub demands: Option<Demands>,
-    /// The newest feature level that it supports; 0 from releases before 0.1.2.
+    pub demands: Demands,
+    /// The newest feature level that it supports.
     pub supports: u32,
 
     // Fields that are set while the sender has no cluster.
@@ -94,14 +93,6 @@ pub enum NoReply {
     Refused(String),
 }
 
-/// Why a handshake is refused.
-#[derive(Debug)]
-pub struct Refusal {
-    pub message: String,
-    /// Releases up to 0.1.1 exit after a final refusal. Later ones keep trying.
-    pub r#final: bool,
-}
-
 impl NoReply {
     #[must_use]
     pub fn explain(&self, address: &str) -> String {
@@ -110,15 +101,6 @@ impl NoReply {
                 "no server answers at {address}: check the address, and that the server is running"
             ),
             Self::Refused(why) => why.clone(),
-        }
-    }
-}
-
-impl Refusal {
-    pub fn temporary(message: impl Into<String>) -> Self {
-        Self {
-            message: message.into(),
-            r#final: false,
         }
     }
 }
@@ -161,7 +143,7 @@ impl Lifecycle {
             logins: node
                 .is_none_or(|node| !node.machine().initialised() || node.machine().is_mirror())
                 .then_some(settings.logins),
-            demands: Some(settings.demands.clone()),
+            demands: settings.demands.clone(),
             supports: FEATURE_LEVEL,
             joins: self.is_joining(),
             report: self.contribution().cloned(),

@@ -3,11 +3,11 @@
 
 use alloc::collections::BTreeMap;
 use alloc::format;
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::demands::PeerTrust;
-use super::greeting::{Greeting, Refusal};
+use super::greeting::Greeting;
 use super::record::Uid;
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
@@ -112,7 +112,7 @@ impl Lifecycle {
         &mut self,
         peer: &Greeting,
         node: View<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), String> {
         let (commit, last) = (Index(peer.acknowledged), node.last().index);
         // A peer that lags may be referring to the replica that this one has replaced.
         let is_about_us = peer.expected == Some(self.record.replica)
@@ -134,7 +134,7 @@ impl Lifecycle {
                 peer.address, peer.from
             );
             self.note_twin(peer, &message);
-            return Err(Refusal::temporary(message));
+            return Err(message);
         }
         let message = Halt::AcknowledgedLost { commit, last }.to_string();
         if may_be_clone {
@@ -156,6 +156,6 @@ impl Lifecycle {
         } else {
             self.stop(message.clone());
         }
-        Err(Refusal::temporary(message))
+        Err(message)
     }
 }

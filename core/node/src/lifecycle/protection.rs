@@ -3,7 +3,6 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use super::Lifecycle;
 use super::demands::PeerTrust;
@@ -106,14 +105,7 @@ impl Lifecycle {
                  {SET_SECRET}"
             ));
         }
-        let lacks_login = |peer: &Greeting| {
-            self.settings.logins.is_required && peer.logins.is_some_and(|its| !its.is_required)
-        };
-        let lacking = match &peer.demands {
-            Some(demands) => self.settings.demands.lacking_in(demands),
-            // An older release reports only whether it requires a login.
-            None => Vec::from_iter(lacks_login(peer).then_some("--enforce-auth")),
-        };
+        let lacking = self.settings.demands.lacking_in(&peer.demands);
         if lacking.is_empty() || self.has_planted_bug(Flaw::WeakerServerAdded) {
             return Ok(());
         }

@@ -46,10 +46,6 @@ impl PendingAdmin {
         }
         self.requested_changes
             .retain(|ticket, _| self.changes.contains_key(ticket));
-        // The previous release may still lead at a level where a change ends as a whole.
-        if !replica.machine.has_lasting_changes() {
-            return;
-        }
         // Several requests can share the pending change, and each ends once its own part is met.
         for (ticket, requested) in &self.requested_changes {
             if !replica
@@ -118,8 +114,8 @@ impl PendingAdmin {
             let members = replica.machine.members();
             // Another request may have amended the change since.
             let both = members.pending().zip(self.requested_changes.get(&ticket));
-            let is_lasting = replica.machine.has_lasting_changes()
-                && both.is_some_and(|(pending, requested)| pending.target.meets(requested));
+            let is_lasting =
+                both.is_some_and(|(pending, requested)| pending.target.meets(requested));
             let is_pending = is_lasting || members.is_pending_for(origin);
             if !is_pending {
                 let result = unknown("a snapshot has replaced the log");

@@ -339,7 +339,7 @@ impl Node {
         let replica = &mut self.replica;
         match asker {
             // The target may have changed, so `PendingAdmin::step` compares it with the request.
-            Asker::Operator(_) if result.is_ok() && replica.machine.has_lasting_changes() => {}
+            Asker::Operator(_) if result.is_ok() => {}
             Asker::Operator(origin) => self.admin_applied(origin, result.map(|_| ())),
             Asker::Client {
                 session,

@@ -163,14 +163,7 @@ impl Node {
             PeerMessage::Digest { index, digest } => {
                 self.consistency_check.receive(from, index, digest, replica);
             }
-            // Followers of the previous release send this until they apply a level with leases.
-            PeerMessage::Touch { sessions } => {
-                if replica.raft.is_leader() {
-                    sessions
-                        .into_iter()
-                        .for_each(|session| replica.touch(session));
-                }
-            }
+            PeerMessage::Touch { .. } => {}
             PeerMessage::AskLevel { number } => {
                 let level = FEATURE_LEVEL;
                 replica.send(from, PeerMessage::Level { number, level });

@@ -123,7 +123,7 @@ impl Replica {
         self.is_below(OLDEST_LEVEL) && !self.config.has_planted_bug(Flaw::OldLevelKept)
     }
 
-    /// Whether a leader of the previous release would expire sessions without regard to leases.
+    /// Whether the state is at a level at which sessions expire without regard to leases.
     pub(super) fn predates_leases(&self) -> bool {
         self.is_below(LEASE_LEVEL)
     }

@@ -298,8 +298,7 @@ impl Machine {
 
     /// Gives an operation the wrong version if its znode is not the expected one. It then fails
     /// with `BadVersion`, and as usual only after its permission has been checked.
-    #[must_use]
-    pub fn expecting(&self, mut op: Op, expected: Option<Expected>) -> Op {
+    fn expecting(&self, mut op: Op, expected: Option<Expected>) -> Op {
         if let Op::SetData { path, version, .. } | Op::Delete { path, version } = &mut op
             && let Some(expected) = expected
             && let Some(stat) = self.tree.get(path).map(|znode| znode.stat())

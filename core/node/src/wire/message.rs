@@ -28,8 +28,8 @@ pub enum PeerMessage {
         /// The encoded commands.
         commands: Vec<Bytes>,
     },
-    /// Sessions whose clients a follower has heard from. Only the previous release sends it, below
-    /// feature level 3.
+    /// Sessions whose clients a follower has heard from. Only old traces and flight recordings have
+    /// it.
     Touch {
         /// The sessions in ascending order.
         sessions: Vec<SessionId>,
@@ -53,8 +53,7 @@ pub enum PeerMessage {
         /// The newest level that the sender supports.
         level: u32,
     },
-    /// Reports sessions as alive and asks the leader to confirm that. Replaces `Touch` from feature
-    /// level 3 on.
+    /// Reports sessions as alive and asks the leader to confirm that.
     Renew {
         /// A number that the answer repeats.
         number: u64,

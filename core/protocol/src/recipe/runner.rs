@@ -1,26 +1,25 @@
 //! What every client library does around a recipe: it protects new znodes, watches the one that is
 //! held, and deletes one that a failure has left behind.
 
-mod protection;
-
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::slice;
 
 use litemap::LiteMap;
 
-pub use self::protection::Protection;
 use super::requests::{Answer, answer, delete, read};
 use super::steps::{Out, Recipe, RecipeStatus};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{Error, EventKind, Op, ReadKind, Request, Response};
+use crate::request::{Acl, Error, EventKind, Op, ReadKind, Request, Response};
 
 /// A recipe in a client library.
 #[derive(Clone, Debug)]
 pub struct Runner<R: Recipe> {
     recipe: R,
-    /// The driver keeps this up to date.
-    pub protection: Protection,
+    /// The ACL of the recipe's new znodes.
+    // See docs/access.md#new-znodes.
+    acl: Vec<Acl>,
     calls: LiteMap<u64, Purpose>,
     last_call: u64,
     /// The ephemeral znode that the recipe has created, until a request may delete it.
@@ -55,11 +54,11 @@ enum Purpose {
 }
 
 impl<R: Recipe> Runner<R> {
-    /// Wraps an idle recipe.
-    pub const fn new(recipe: R) -> Self {
+    /// Wraps an idle recipe, whose new znodes get this ACL.
+    pub const fn new(recipe: R, acl: Vec<Acl>) -> Self {
         Self {
             recipe,
-            protection: Protection::Open,
+            acl,
             calls: LiteMap::new(),
             last_call: 0,
             own: None,
@@ -139,8 +138,23 @@ impl<R: Recipe> Runner<R> {
         ) {
             self.own = None;
         }
-        self.protection.apply(&mut request);
+        self.protect(&mut request);
         self.ask(request, Purpose::Recipe, out);
+    }
+
+    fn protect(&self, request: &mut Request) {
+        let ops = match request {
+            Request::Write(op) => slice::from_mut(op),
+            Request::Multi(ops) => ops,
+            _ => &mut [],
+        };
+        for op in ops {
+            if let Op::Create { acl, .. } = op
+                && *acl == [Acl::open()]
+            {
+                acl.clone_from(&self.acl);
+            }
+        }
     }
 
     fn answered(&mut self, event: &Event, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {

@@ -106,16 +106,9 @@ impl Acl {
     }
 
     /// Returns the list that asks the server for the parent's ACL, plus all permissions for the
-    /// creator. A server of 0.1.6 treats it as the open ACL.
+    /// creator.
     #[must_use]
     pub fn inherited() -> Vec<Self> {
-        alloc::vec![Self::open(), Self::open()]
-    }
-
-    /// Like [`Acl::inherited`], but a server of 0.1.6 refuses it as invalid.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn inherited_or_refused() -> Vec<Self> {
         alloc::vec![Self {
             perms: Self::ALL,
             scheme: "parent".into(),
@@ -123,7 +116,8 @@ impl Acl {
         }]
     }
 
-    /// Returns whether a list asks for the parent's ACL.
+    /// Returns whether a list asks for the parent's ACL. Clients of 0.2.0 also ask by repeating the
+    /// open entry.
     #[must_use]
     pub fn is_inherited(list: &[Self]) -> bool {
         match list {

@@ -195,16 +195,9 @@ pub fn reachable(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> 
     })
 }
 
-/// The status in a member's report. `base` is that of the server which has passed it on.
-pub fn reported(member: &ClusterMember, base: &Status) -> Option<Status> {
-    let report = member.report.as_ref()?;
-    let mut status = Status::clone(&report.status);
-    // In the report of a 0.1.6 member, the status lacks these fields.
-    (status.term, status.committed) = (report.term, report.committed);
-    if status.members.is_empty() {
-        status.members.clone_from(&base.members);
-    }
-    Some(status)
+/// The status in a member's report.
+pub fn reported(member: &ClusterMember) -> Option<Status> {
+    Some(Status::clone(&member.report.as_ref()?.status))
 }
 
 /// The answers of the servers `h:1`, `h:2` and so on. Null represents one that is down, and a

@@ -4,9 +4,9 @@
 use core::net::SocketAddr;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::lifecycle::{Connected, Process, Refusal};
+use otterkeeper_node::lifecycle::{Connected, Process};
 
-use super::wire::handshake::{Hello, SecretProof, VERSION};
+use super::wire::handshake::{Hello, VERSION};
 use super::wire::lane::LaneKind;
 use super::{Peer, Peers};
 use crate::storage::identity::RandomId;
@@ -18,7 +18,7 @@ impl Peers {
         to: NodeId,
         via: &str,
         lane: LaneKind,
-        proof: SecretProof,
+        proof: Option<String>,
     ) -> Hello {
         self.lifecycle().stored().await;
         let mut greeting = self
@@ -29,7 +29,6 @@ impl Peers {
             version: VERSION,
             lane,
             has_new_clients: self.0.advertised.borrow().has_new_clients,
-            answers: true,
             budget: self.0.budget.get(),
             proof,
             greeting,
@@ -38,7 +37,7 @@ impl Peers {
 
     /// Decides whether the peer that sent `hello` may connect, and waits until what the lifecycle
     /// has learnt from it is durable.
-    pub(super) async fn check(&self, hello: &Hello) -> Result<(), Refusal> {
+    pub(super) async fn check(&self, hello: &Hello) -> Result<(), String> {
         loop {
             self.lifecycle().stored().await;
             let connected = self.peer(hello.from).and_then(|peer| peer.connected());

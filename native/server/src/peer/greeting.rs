@@ -97,7 +97,7 @@ impl Peers {
                 _ => return Err(NoReply::Silent("it closed the connection".into())),
             };
             let recognised = self.recognise(&hello, &channel, End::Answers);
-            recognised.map_err(|refusal| NoReply::Refused(refusal.message))?;
+            recognised.map_err(NoReply::Refused)?;
             if hello.from != id {
                 return Err(NoReply::Refused(format!(
                     "member {} answers at {address}, not member {id}",

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::MAX_MESSAGE_BYTES;
-use otterkeeper_node::lifecycle::{Input, Refusal};
+use otterkeeper_node::lifecycle::Input;
 use otterkeeper_node::wire::message::PeerMessage;
 use otterkeeper_node::wire::{self, WireError};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -149,12 +149,12 @@ impl Peers {
     async fn refuse<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         from: NodeId,
-        Refusal { message, r#final }: Refusal,
+        message: String,
         socket: &mut Socket<S>,
     ) {
         self.warn_of_refusal(from, &message);
         // A peer that misses this reply dials again.
-        let _ = send_handshake(&mut socket.writer, &Handshake::Refused { message, r#final }).await;
+        let _ = send_handshake(&mut socket.writer, &Handshake::refused(message)).await;
     }
 
     fn warn_of_refusal(&self, peer: NodeId, message: &str) {
@@ -276,7 +276,7 @@ impl Peers {
                     Ok(()) => self.check(&hello).await,
                     refused => refused,
                 };
-                if let Err(Refusal { message, .. }) = verdict {
+                if let Err(message) = verdict {
                     self.warn_of_refusal(to, &message);
                     return None;
                 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, VecDeque};
 use otterkeeper_core::base::id::SessionId;
 use otterkeeper_core::client::Event;
 use otterkeeper_core::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
-use otterkeeper_core::request::{Op, Request};
+use otterkeeper_core::request::{Acl, Op, Request};
 
 pub(super) type Command<R> = fn(&mut R, &mut Out<<R as Recipe>::Event>);
 type Condition<R> = fn(&R) -> bool;
@@ -49,7 +49,7 @@ impl<R: Recipe> Client<R> {
     /// A client that has given its recipe a first command.
     pub(super) fn new(recipe: R, command: impl FnOnce(&mut R, &mut Out<R::Event>)) -> Self {
         let mut client = Self {
-            runner: Runner::new(recipe),
+            runner: Runner::new(recipe, Acl::inherited()),
             script: VecDeque::new(),
             calls: VecDeque::new(),
             session: SessionId(0),

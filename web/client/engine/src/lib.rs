@@ -12,7 +12,7 @@ use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::{Assembler, part_arrived, ping};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Routes, Verdict};
-use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
+use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_protocol::request::{Acl, Error, Reply, Request, WatchEvent};
 use otterkeeper_protocol::service::path;
 use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, encode_client};
@@ -41,7 +41,7 @@ pub struct Engine {
     link: u64,
     assembler: Assembler,
     rng: Rng,
-    protection: Protection,
+    default_acl: Vec<Acl>,
     request_bytes: usize,
     last_call: u64,
     callers: BTreeMap<u64, Caller>,
@@ -83,7 +83,7 @@ impl Engine {
             link: 0,
             assembler: Assembler::default(),
             rng: Rng::stream(seed, 1),
-            protection: acl.map_or(Protection::Open, Protection::Fixed),
+            default_acl: acl.unwrap_or_else(Acl::inherited),
             request_bytes,
             last_call: 0,
             callers: BTreeMap::new(),
@@ -123,11 +123,6 @@ impl Engine {
         let mut outputs = Vec::new();
         ping(&mut self.client, self.now, &mut outputs);
         self.outputs.extend(outputs);
-    }
-
-    /// Notes that the client has credentials, which TLS may have supplied.
-    pub fn authenticated(&mut self) {
-        self.protection.authenticate();
     }
 
     /// Returns the ID that `withdraw` takes.
@@ -172,8 +167,10 @@ impl Engine {
         let unique = u128::from(self.rng.next_u64()) << 64 | u128::from(self.rng.next_u64());
         let recipe = AnyRecipe::new(path, &spec, unique);
         self.routes.add(id as u64, recipe.watched_paths());
-        self.recipes
-            .insert(id as u64, Box::new(Runner::new(recipe)));
+        self.recipes.insert(
+            id as u64,
+            Box::new(Runner::new(recipe, self.default_acl.clone())),
+        );
         let connected = Event::Connected {
             server: 0,
             session: self.client.session(),
@@ -360,7 +357,6 @@ impl Engine {
             return;
         };
         let mut out = RunnerOutput::default();
-        runner.protection.clone_from(&self.protection);
         act(runner, &mut out);
         // Any command makes a holder's runner retry its watch. While the session is ending, the
         // client refuses that at once, which would loop forever.

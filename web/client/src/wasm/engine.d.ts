@@ -23,7 +23,6 @@ export class Engine {
   certainUntil(): number;
   wake(): void;
   ping(): void;
-  authenticated(): void;
   call(id: number, request: unknown): number;
   withdraw(call: number): boolean;
   receive(frame: Uint8Array): void;

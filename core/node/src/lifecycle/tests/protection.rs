@@ -81,10 +81,10 @@ fn a_new_replica_must_demand_as_much_as_this_member_but_a_member_need_not() {
         let peer = Greeting {
             from: NodeId(from),
             replica: Uid(replica),
-            demands: Some(Demands {
+            demands: Demands {
                 tls,
                 ..Demands::default()
-            }),
+            },
             ..member_of(OURS)
         };
         match (lifetime.vet(&peer, Some(node.view())), refusal) {
@@ -92,26 +92,5 @@ fn a_new_replica_must_demand_as_much_as_this_member_but_a_member_need_not() {
             (Err(message), Some(part)) if message.contains(part) => {}
             other => panic!("{trust:?} {from} {replica} {tls}: {other:?}"),
         }
-    }
-}
-
-#[test]
-fn an_older_release_is_refused_only_if_it_reports_that_it_lacks_a_required_login() {
-    for (ours, theirs, is_added) in [
-        (true, Some(false), false),
-        (true, Some(true), true),
-        (true, None, true),
-        (false, Some(false), true),
-    ] {
-        let lifetime = restarted(|settings, _| settings.logins.is_required = ours);
-        let peer = Greeting {
-            logins: theirs.map(|is_required| Logins {
-                is_required,
-                has_sasl: false,
-            }),
-            ..member_of(OURS)
-        };
-        let result = lifetime.vet(&peer, None);
-        assert_eq!(result.is_ok(), is_added, "{ours} {theirs:?}");
     }
 }

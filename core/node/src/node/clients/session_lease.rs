@@ -243,7 +243,7 @@ impl Clients {
 
     /// Makes the next request for leases go out even without a session in it.
     pub(in crate::node) fn probe_leader(&mut self, replica: &Replica) {
-        // The previous release confirms no report at a level without leases.
+        // A member that is empty or has old data serves nobody, and needs no confirmation.
         self.keepalive.probes = replica.machine.features() >= LEASE_LEVEL;
     }
 

@@ -76,7 +76,8 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
             let bytes = acl.iter().map(|entry| entry.scheme.len() + entry.id.len());
             room = room.saturating_sub(if is_open(acl) { 0 } else { bytes.sum() });
             if room == 0 || !permits(acl, ids, Acl::READ) && !fails() {
-                (*acl, is_refused) = (Acl::inherited_or_refused(), true);
+                // The state machine refuses this list as invalid.
+                (*acl, is_refused) = (Acl::inherited(), true);
             }
         }
         let is_sequential = matches!(op, Op::Create { mode, .. } if mode.is_sequential());

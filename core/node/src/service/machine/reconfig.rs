@@ -22,7 +22,7 @@ impl Machine {
 
     /// Whether an operator's change lasts until it is met or cancelled, and can be amended.
     #[must_use]
-    pub fn has_lasting_changes(&self) -> bool {
+    fn has_lasting_changes(&self) -> bool {
         self.features() >= LASTING_CHANGES_LEVEL
     }
 

@@ -63,7 +63,7 @@ pub(crate) async fn repair(node: NodeHandle) {
         sleep(POLL).await;
     }
     while node.with_view(is_as_imported) {
-        if node.with_view(|view| view.outage().is_some() || view.machine().is_mirror()) {
+        if !node.with_view(accepts_repair) {
             sleep(POLL).await;
             continue;
         }
@@ -81,6 +81,11 @@ pub(crate) async fn repair(node: NodeHandle) {
     }
 }
 
+fn accepts_repair(view: View<'_>) -> bool {
+    let machine = view.machine();
+    view.outage().is_none() && !machine.is_mirror() && machine.accepts_sessionless_writes()
+}
+
 fn is_as_imported(view: View<'_>) -> bool {
     let znode = view.machine().stored_at(path::CONFIG);
     is_inherited(view.applied())
@@ -88,7 +93,7 @@ fn is_as_imported(view: View<'_>) -> bool {
 }
 
 async fn make_read_only(node: &NodeHandle) -> Result<(), Refusal> {
-    // `enforce-auth` applies to this session too.
+    // `enforce-auth` applies to this write too.
     let schemes = node.with_view(|view| view.settings().enforce_auth.clone());
     let own = |scheme| Identity {
         scheme,
@@ -105,10 +110,9 @@ async fn make_read_only(node: &NodeHandle) -> Result<(), Refusal> {
         // An ACL that an operator sets meanwhile takes precedence.
         version: 0,
     };
-    let mut session = Visit::for_writing(node.clone(), caller).await?;
-    let reply = session.write(set_acl, None).await;
-    session.leave();
-    reply?
+    let mut visit = Visit::open(node.clone(), caller).await?;
+    let reply = visit.write(set_acl, None).await?;
+    reply
         .result
         .map(drop)
         .map_err(|error| Refusal::of(error, path::CONFIG))

@@ -111,8 +111,7 @@ impl Outbox {
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
     pub(super) node: NodeHandle,
-    /// Whether the client accepts text frames among binary ones. Clients of earlier versions hang
-    /// up on them.
+    /// Whether the client accepts text frames among binary ones.
     pub(super) wants_causes: bool,
     pub(super) wants_reply_cache: bool,
 }

@@ -26,7 +26,7 @@ use crate::internal::plain_peers;
 use crate::net::stream::Stream;
 use crate::peer::wire::frames::Socket;
 use crate::peer::wire::handshake::{
-    HANDSHAKE_BYTES, Handshake, Hello, SecretProof, read_handshake, send_handshake,
+    HANDSHAKE_BYTES, Handshake, Hello, read_handshake, send_handshake,
 };
 use crate::peer::wire::held::Total;
 use crate::peer::wire::lane::LaneKind;
@@ -102,10 +102,10 @@ fn largest_hello() -> Hello {
         cluster_id: Some(uid),
         promise: Span(u64::MAX),
         logins: Some(Logins::default()),
-        demands: Some(Demands {
+        demands: Demands {
             login_schemes: ["digest", "sasl", "x509", "ip"].map(String::from).into(),
             ..Demands::default()
-        }),
+        },
         has_served: false,
         supports: u32::MAX,
         joins: false,
@@ -139,12 +139,8 @@ fn largest_hello() -> Hello {
         version: 1,
         lane: LaneKind::Control,
         has_new_clients: true,
-        answers: true,
         budget: Budget::new(Some(u64::MAX)),
-        proof: SecretProof {
-            untrimmed: Some("a".repeat(44)),
-            trimmed: Some("b".repeat(44)),
-        },
+        proof: Some("a".repeat(44)),
         greeting,
     }
 }
@@ -198,9 +194,7 @@ fn a_long_reply_to_a_handshake_is_refused() {
                 let socket = accept_async(listener.accept().await.unwrap().0).await;
                 let mut stream = socket.unwrap().into_inner();
                 stream.read_u8().await.unwrap();
-                let hello = one
-                    .hello(NodeId(2), "", LaneKind::Control, SecretProof::default())
-                    .await;
+                let hello = one.hello(NodeId(2), "", LaneKind::Control, None).await;
                 let mut text = serde_json::to_vec(&Handshake::Hello(hello)).unwrap();
                 text.resize(length, b' ');
                 let head = [&[0x81, 0x7f], &(length as u64).to_be_bytes()[..]].concat();

@@ -9,11 +9,11 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use super::handshake::{Hello, SecretProof, VERSION};
+use super::handshake::{Hello, VERSION};
 use crate::net::stream::{Binding, Proof};
 use crate::peer::Peers;
 use crate::security::Secret;
-use otterkeeper_node::lifecycle::{Lifecycle, Refusal};
+use otterkeeper_node::lifecycle::Lifecycle;
 
 /// The header in which the accepting end sends its nonce.
 pub(crate) const NONCE: &str = "x-otterkeeper-nonce";
@@ -62,9 +62,9 @@ impl Channel {
         }
     }
 
-    fn checksum(&self, secret: &str, end: End) -> Hmac<Sha256> {
-        let mut checksum =
-            Hmac::<Sha256>::new_from_slice(secret.as_bytes()).expect("a key may have any length");
+    fn checksum(&self, secret: &Secret, end: End) -> Hmac<Sha256> {
+        let mut checksum = Hmac::<Sha256>::new_from_slice(secret.text().as_bytes())
+            .expect("a key may have any length");
         checksum.update(match end {
             End::Dials => b"dials ",
             End::Answers => b"answers ",
@@ -73,30 +73,23 @@ impl Channel {
         checksum
     }
 
-    fn proof(&self, secret: &Secret, end: End) -> SecretProof {
-        let by = |text| BASE64.encode(self.checksum(text, end).finalize().into_bytes());
-        SecretProof {
-            untrimmed: Some(by(secret.untrimmed())),
-            trimmed: (secret.text() != secret.untrimmed()).then(|| by(secret.text())),
-        }
+    fn proof(&self, secret: &Secret, end: End) -> String {
+        BASE64.encode(self.checksum(secret, end).finalize().into_bytes())
     }
 
     /// Whether the other end has proved the secret.
-    fn is_proved(&self, secret: &Secret, end: End, proof: &SecretProof) -> bool {
-        proof.untrimmed.iter().chain(&proof.trimmed).any(|proof| {
-            let proof = BASE64.decode(proof).unwrap_or_default();
-            let fits = |text| self.checksum(text, end).verify_slice(&proof).is_ok();
-            fits(secret.text()) || fits(secret.untrimmed())
-        })
+    fn is_proved(&self, secret: &Secret, end: End, proof: &str) -> bool {
+        let proof = BASE64.decode(proof).unwrap_or_default();
+        self.checksum(secret, end).verify_slice(&proof).is_ok()
     }
 }
 
 impl Peers {
     /// Proves the secret, if there is one. `end` is this server's.
-    pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> SecretProof {
+    pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> Option<String> {
         let endpoint = &self.0.endpoint;
         let secret = endpoint.security().member_secret.as_ref();
-        secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
+        secret.map(|secret| channel.proof(secret, end))
     }
 
     /// Checks that the server that sent `hello` has a member's credentials. `end` is that server's
@@ -106,10 +99,10 @@ impl Peers {
         hello: &Hello,
         channel: &Channel,
         end: End,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), String> {
         let endpoint = &self.0.endpoint;
         let security = endpoint.security();
-        let refuse = |message: &str| Err(Refusal::temporary(message));
+        let refuse = |message: &str| Err(message.to_owned());
         if hello.version != VERSION {
             let (from, theirs, own) = (hello.from, hello.version, self.own_id());
             return refuse(&format!(
@@ -120,20 +113,18 @@ impl Peers {
         if self.lifecycle().is_stopping() {
             return refuse("the server is stopping");
         }
-        self.lifecycle()
-            .look(Lifecycle::check_takes_peers)
-            .map_err(Refusal::temporary)?;
+        self.lifecycle().look(Lifecycle::check_takes_peers)?;
         let mut secrets = security
             .member_secret
             .iter()
             .chain(&security.other_member_secrets);
-        let is_proved = secrets.any(|secret| channel.is_proved(secret, end, &hello.proof));
         let mut lacks_secret = false;
-        match (&security.member_secret, &hello.proof.untrimmed) {
+        match (&security.member_secret, &hello.proof) {
             (None, _) => {}
             (Some(_), None) if security.allows_plain_members => lacks_secret = true,
             (Some(_), None) => return refuse("it was started without --member-secret"),
-            (Some(_), Some(_)) if is_proved => {}
+            (Some(_), Some(proof))
+                if secrets.any(|secret| channel.is_proved(secret, end, proof)) => {}
             (Some(_), Some(_)) => return refuse("it has a different --member-secret"),
         }
         let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
@@ -175,7 +166,7 @@ mod tests {
         assert!(!proved(b"other", "otter", End::Dials));
         let plain = Channel::dialled(b"key", b"nonce", None);
         assert!(!plain.is_proved(&secret("otter"), End::Dials, &proof));
-        assert!(!plain.is_proved(&secret("otter"), End::Dials, &SecretProof::default()));
+        assert!(!plain.is_proved(&secret("otter"), End::Dials, ""));
     }
 
     #[test]
@@ -191,16 +182,5 @@ mod tests {
                     .all(|other| channel.is_proved(other, End::Dials, &proof))
             );
         }
-        // What 0.1.1 sends and expects, given the same file.
-        let released = channel.checksum("otter ", End::Dials).finalize();
-        let released = SecretProof {
-            untrimmed: Some(BASE64.encode(released.into_bytes())),
-            trimmed: None,
-        };
-        assert!(channel.is_proved(&secrets[1], End::Dials, &released));
-        assert_eq!(
-            channel.proof(&secrets[1], End::Dials).untrimmed,
-            released.untrimmed
-        );
     }
 }

@@ -30,24 +30,14 @@ pub(in crate::peer) enum Handshake<H = Hello> {
     /// Asks a server who it is: a member asks one that is to be added, and an empty server asks its
     /// peers. The reply is a `Hello`, and then the connection is closed.
     Meet(H),
-    /// The connection is refused. Versions up to 0.1.1 exit if the refusal is final; later ones
-    /// wait.
+    /// The connection is refused.
     Refused {
         #[serde(rename = "sentence")]
         message: String,
+        /// Unused, but 0.2.0 cannot read a refusal without it.
+        #[serde(default)]
         r#final: bool,
     },
-}
-
-/// Checksums that prove the members' secret; none if the sender has no secret.
-#[derive(Clone, Default, Serialize)]
-pub(in crate::peer) struct SecretProof {
-    /// Made with the secret as versions up to 0.1.1 read it. They know only this field.
-    #[serde(rename = "proof", skip_serializing_if = "Option::is_none")]
-    pub(in crate::peer) untrimmed: Option<String>,
-    /// Made with the secret without a byte-order mark and surrounding whitespace, if it has any.
-    #[serde(rename = "trimmed_proof", skip_serializing_if = "Option::is_none")]
-    pub(in crate::peer) trimmed: Option<String>,
 }
 
 /// A member's description of itself.
@@ -57,15 +47,12 @@ pub(in crate::peer) struct Hello {
     pub(in crate::peer) lane: LaneKind,
     /// Whether `clients` has changed, and the configuration has yet to adopt it.
     pub(in crate::peer) has_new_clients: bool,
-    /// Whether the sender answers questions.
-    #[serde(skip_serializing_if = "core::ops::Not::not")]
-    pub(in crate::peer) answers: bool,
     /// The sender's memory budget, as configured.
     #[serde(skip_serializing_if = "Budget::is_off")]
     pub(in crate::peer) budget: Budget,
-    /// What proves that the sender knows the secret of the members.
-    #[serde(flatten)]
-    pub(in crate::peer) proof: SecretProof,
+    /// A checksum that proves the members' secret, if the sender has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(in crate::peer) proof: Option<String>,
     #[serde(flatten)]
     pub(in crate::peer) greeting: Greeting,
 }
@@ -87,10 +74,9 @@ struct Head {
     #[serde(default)]
     has_new_clients: bool,
     #[serde(default)]
-    answers: bool,
-    #[serde(default)]
     budget: Budget,
     proof: Option<String>,
+    /// If its secret has whitespace around it, 0.2.0 proves the trimmed secret here instead.
     trimmed_proof: Option<String>,
 }
 
@@ -100,24 +86,25 @@ impl Head {
             version: self.version,
             lane: self.lane,
             has_new_clients: self.has_new_clients,
-            answers: self.answers,
             budget: self.budget,
-            proof: SecretProof {
-                untrimmed: self.proof,
-                trimmed: self.trimmed_proof,
-            },
+            proof: self.trimmed_proof.or(self.proof),
             greeting,
         }
     }
 }
 
 impl Handshake {
+    pub(in crate::peer) const fn refused(message: String) -> Self {
+        let r#final = false;
+        Self::Refused { message, r#final }
+    }
+
     fn parse(text: &str) -> serde_json::Result<Self> {
         let head: Handshake<Head> = serde_json::from_str(text)?;
         Ok(match (head, serde_json::from_str(text)?) {
             (Handshake::Hello(head), Handshake::Hello(rest)) => Self::Hello(head.with(rest)),
             (Handshake::Meet(head), Handshake::Meet(rest)) => Self::Meet(head.with(rest)),
-            (Handshake::Refused { message, r#final }, _) => Self::Refused { message, r#final },
+            (Handshake::Refused { message, .. }, _) => Self::refused(message),
             _ => unreachable!("both passes read the same tag"),
         })
     }

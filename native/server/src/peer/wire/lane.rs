@@ -157,8 +157,7 @@ impl Lane {
     }
 }
 
-/// Sends a long message in fragments, without holding up the node. A ping after each shows a member
-/// of an earlier release that the connection is alive.
+/// Sends a long message in fragments, without holding up the node.
 async fn send(writer: &mut Writer<impl AsyncWrite + Unpin>, message: &Queued) -> io::Result<()> {
     let mut opcode = OpCode::Data(message.kind);
     if message.bytes.len() <= FRAGMENT_BYTES {
@@ -168,7 +167,6 @@ async fn send(writer: &mut Writer<impl AsyncWrite + Unpin>, message: &Queued) ->
     while let Some(fragment) = fragments.next() {
         writer.feed(opcode, fragment, fragments.len() == 0).await?;
         opcode = OpCode::Data(Data::Continue);
-        writer.feed(PING, &[], true).await?;
         writer.flush().await?;
         yield_now().await;
     }

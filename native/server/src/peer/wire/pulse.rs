@@ -9,8 +9,7 @@ use otterkeeper_node::lifecycle::Mark;
 /// Limit on the pairs in one pulse. A WebSocket's ping carries at most 125 bytes.
 const PAIRS: usize = 7;
 
-/// A mark that belongs to no replica. A pair with it means that the sender's disk is nearly full;
-/// members of earlier versions ignore it.
+/// A mark that belongs to no replica. A pair with it means that the sender's disk is nearly full.
 const NO_ROOM: Mark = Mark(0);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,7 +33,7 @@ impl Pulse {
         numbers.flat_map(u64::to_be_bytes).collect()
     }
 
-    /// Reads a pulse. Members of earlier versions send empty pings.
+    /// Reads a pulse. 0.2.0 also sends empty pings.
     pub(in crate::peer) fn decode(bytes: &[u8]) -> Option<Self> {
         let (numbers, rest) = bytes.as_chunks::<8>();
         let numbers: Vec<u64> = numbers.iter().copied().map(u64::from_be_bytes).collect();

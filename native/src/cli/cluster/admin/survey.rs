@@ -6,11 +6,9 @@ use core::time::Duration;
 use std::collections::{BTreeSet, VecDeque};
 
 use otterkeeper_api::ErrorReply;
-use otterkeeper_api::status::Address;
 use otterkeeper_server::diagnosis::answers::{
     Answer, Answers, NoStatus, refusals, several_clusters,
 };
-use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -35,11 +33,8 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
         if answers.contains_key(&server) || expected.is_some_and(|member| known.contains(&member)) {
             continue;
         }
-        let mut answer = status_of(access, &server).await.and_then(Answer::read);
-        if let Ok(Answer { status, .. }) = &mut answer {
-            if status.version == "0.1.6" {
-                status.other_members = addresses_known_to_release(access, &server).await;
-            }
+        let answer = status_of(access, &server).await.and_then(Answer::read);
+        if let Ok(Answer { status, .. }) = &answer {
             // Members of two clusters may have the same ID.
             let member = |id| (id, status.cluster.clone());
             if status.id.is_some_and(|id| !known.insert(member(id))) {
@@ -52,20 +47,6 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
     }
     relay::complete(&mut answers, servers).await;
     answers
-}
-
-/// During an upgrade: 0.1.6 names its peers' `admin-listen` ports, and a joiner's peers, only at
-/// this route.
-async fn addresses_known_to_release(access: &Access, server: &str) -> Vec<Address> {
-    #[derive(Deserialize)]
-    struct Known {
-        other_members: Vec<Address>,
-    }
-    let reply = exchange_within(LIMIT, access, server, ("GET", "/api/status"), &[]).await;
-    let known = reply
-        .ok()
-        .and_then(|(_, body)| serde_json::from_str(&body).ok());
-    known.map_or_else(Vec::new, |known: Known| known.other_members)
 }
 
 /// Status of one member.

@@ -13,6 +13,7 @@ use crate::request::{Acl, CreateMode, Error, Identity, Op, Request, Response};
 use crate::service::acl::{parse, text};
 
 const OPEN: &str = "world:anyone:cdrwa";
+const OPEN_TWICE: &str = "world:anyone:cdrwa,world:anyone:cdrwa";
 const SHARED: &str = "world:anyone:cdr";
 
 /// An empty `acl` stands for none.
@@ -150,7 +151,21 @@ fn zookeepers_protocol_inherits_nothing() {
     let mut alone = Alone::new();
     let (conn, ..) = alone.open();
     alone.step(vec![NodeInput::ZooKeeperClient(conn)]);
-    let ops = vec![create("/a", SHARED), create("/a/b", "")];
-    assert_eq!(pipeline(&mut alone, conn, ops), [None; 2]);
+    let ops = vec![
+        create("/a", SHARED),
+        create("/a/b", OPEN_TWICE),
+        create("/a/c", ""),
+    ];
+    let errors = pipeline(&mut alone, conn, ops);
+    assert_eq!(errors, [None, None, Some(Error::InvalidAcl)]);
     assert_eq!(acl_of(&alone, "/a/b").unwrap(), OPEN);
+}
+
+#[test]
+fn a_client_of_0_2_0_inherits_too() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let ops = vec![create("/a", SHARED), create("/a/b", OPEN_TWICE)];
+    assert_eq!(pipeline(&mut alone, conn, ops), [None; 2]);
+    assert_eq!(acl_of(&alone, "/a/b").unwrap(), SHARED);
 }

@@ -69,5 +69,5 @@ pub(super) async fn catch_up(node: &NodeHandle, caller: Caller, old: bool) -> Re
     if old || is_failing && node.with_view(|view| view.has_every_write()) {
         return Ok(());
     }
-    Visit::for_reading(node.clone(), caller).await?.sync().await
+    Visit::open(node.clone(), caller).await?.sync().await
 }

@@ -75,7 +75,7 @@ fn answers(own: &Status, cluster: &Cluster) -> Answers {
             address = &member.address;
         } else {
             let why = || NoStatus::Down(member.why.clone().unwrap_or_default());
-            let mut status = reported(member, own);
+            let mut status = reported(member);
             // A report has only what anyone may see.
             if let Some(status) = status.as_mut().filter(|_| own.id.is_some()) {
                 status.quotas_exceeded.clone_from(&own.quotas_exceeded);

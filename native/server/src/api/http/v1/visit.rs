@@ -1,5 +1,4 @@
-//! The connection to the node for one HTTP request. It has no session, unless it must write below
-//! feature level 6.
+//! The connection to the node for one HTTP request. It has no session.
 
 use core::time::Duration;
 use std::rc::Rc;
@@ -8,11 +7,10 @@ use axum::http::StatusCode;
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{
-    CloseReason, Connect, CreateMode, Error, Expected, NodeRequest, Op, Reply, Request, Stat,
-    WatchCursor, WatchEvent,
+    CloseReason, CreateMode, Error, Expected, NodeRequest, Op, Reply, Request, Stat, WatchCursor,
+    WatchEvent,
 };
 use tokio::sync::{Notify, mpsc};
-use tokio::task::spawn_local;
 use tokio::time::timeout;
 
 use crate::api::http::input::Caller;
@@ -22,10 +20,6 @@ use crate::driver::{ClientSink, NodeHandle, Served};
 
 /// Time in which the cluster must answer one request.
 const REPLY_LIMIT: Duration = Duration::from_secs(10);
-/// The timeout of a session whose server fails before it is closed. The server raises it to its
-/// own minimum.
-const TIMEOUT_MS: u32 = 1_000;
-const TOUCH_EVERY: Duration = Duration::from_millis(250);
 
 enum Heard {
     Reply(Reply, Option<RefusalCause>),
@@ -37,7 +31,6 @@ enum Heard {
 pub(in crate::api::http) struct Visit {
     node: NodeHandle,
     conn: ConnId,
-    has_session: bool,
     heard: mpsc::UnboundedReceiver<Heard>,
     resumed: Rc<Notify>,
     /// Makes a stopping server wait for the outcome.
@@ -84,24 +77,10 @@ fn unavailable(cause: CloseCause) -> Refusal {
 }
 
 impl Visit {
-    /// Opens a connection that does not write.
-    pub(in crate::api::http) async fn for_reading(
+    pub(in crate::api::http) async fn open(
         node: NodeHandle,
         caller: Caller,
     ) -> Result<Self, Refusal> {
-        Self::open(node, caller, false).await
-    }
-
-    /// Opens a connection that may write. End it with [`Visit::leave`].
-    pub(in crate::api::http) async fn for_writing(
-        node: NodeHandle,
-        caller: Caller,
-    ) -> Result<Self, Refusal> {
-        let has_session = node.with_view(|view| !view.machine().accepts_sessionless_writes());
-        Self::open(node, caller, has_session).await
-    }
-
-    async fn open(node: NodeHandle, caller: Caller, has_session: bool) -> Result<Self, Refusal> {
         // Once a write is submitted, a hangup no longer proves that nothing was changed.
         node.with_view(|view| match view.outage() {
             _ if view.machine().is_mirror() => Err(unavailable(CloseCause::Mirror)),
@@ -123,15 +102,9 @@ impl Visit {
             _served: node.serving(),
             node,
             conn,
-            has_session,
             heard,
             resumed,
         };
-        if has_session {
-            visit
-                .call(Request::Connect(Connect::new(TIMEOUT_MS)))
-                .await?;
-        }
         for (scheme, proof) in proofs {
             let proof = proof.into();
             let reply = visit.call(Request::Auth { scheme, proof }).await?;
@@ -167,21 +140,21 @@ impl Visit {
         self.submit(request, None, 0).await
     }
 
-    /// Sends a write that may replace or delete only the expected znode. With a session, that is
-    /// checked just before the write, and not atomically.
+    /// Sends a write that may replace or delete only the expected znode.
     pub(in crate::api::http) async fn write(
         &mut self,
-        mut op: Op,
+        op: Op,
         expected: Option<Expected>,
     ) -> Result<Reply, Refusal> {
         let bytes = op.path().len() + op.data_len();
         self.wait_for_room(bytes).await?;
-        if self.has_session {
-            op = self
-                .node
-                .with_view(|view| view.machine().expecting(op, expected));
+        let reply = self.submit(Request::Write(op), expected, bytes).await?;
+        if reply.result == Err(Error::Unimplemented) {
+            return Err(Refusal::unavailable(
+                "writes over HTTP need feature level 6: run `otterkeeper cluster raise-level`",
+            ));
         }
-        self.submit(Request::Write(op), expected, bytes).await
+        Ok(reply)
     }
 
     async fn submit(
@@ -191,11 +164,7 @@ impl Visit {
         bytes: usize,
     ) -> Result<Reply, Refusal> {
         let is_write = matches!(request, Request::Write(_));
-        let request = if self.has_session {
-            request.into()
-        } else {
-            NodeRequest::Sessionless { request, expected }
-        };
+        let request = NodeRequest::Sessionless { request, expected };
         self.node.count_bytes(self.conn, bytes);
         self.node.submit(self.conn, 0, request, bytes);
         match timeout(REPLY_LIMIT, self.heard.recv()).await {
@@ -227,9 +196,7 @@ impl Visit {
     async fn wait_for_room(&self, length: usize) -> Result<(), Refusal> {
         let turn = async {
             while length >= self.node.flow().large && !self.node.takes_write(self.conn, length) {
-                // A session is short, and must not expire meanwhile.
-                self.node.touch(self.conn);
-                let _ = timeout(TOUCH_EVERY, self.resumed.notified()).await;
+                self.resumed.notified().await;
             }
         };
         timeout(REPLY_LIMIT, turn).await.map_err(|_| {
@@ -256,14 +223,6 @@ impl Visit {
             return Err(refusal);
         }
         Ok(reply)
-    }
-
-    /// Closes any session, without making the HTTP client wait for that.
-    pub(in crate::api::http) fn leave(mut self) {
-        if self.has_session {
-            // Without a reply, the session expires.
-            spawn_local(async move { drop(self.call(Request::Close).await) });
-        }
     }
 }
 

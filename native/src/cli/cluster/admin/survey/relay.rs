@@ -54,7 +54,7 @@ pub(super) async fn complete(
         return;
     };
     let member = |id| cluster.members.iter().find(|member| Some(member.id) == id);
-    let relayed = |id| reported(member(Some(id))?, &base);
+    let relayed = |id| reported(member(Some(id))?);
     let is_foreign = |answer: &Result<Answer, NoStatus>| {
         answer
             .as_ref()

@@ -22,7 +22,7 @@ pub(super) async fn watch(
         Request::List(_) => WatchMode::Recursive,
         _ => WatchMode::Persistent,
     };
-    let mut visit = Visit::for_reading(node, caller).await?;
+    let mut visit = Visit::open(node, caller).await?;
     let add = Request::AddWatch {
         path: path.clone(),
         mode,

@@ -162,7 +162,7 @@ impl Get {
             let ids = node.with_view(|view| caller.identities(view));
             let ids = ids.map_err(|error| Refusal::of(error, "the Authorization header"))?;
             if freshness == Freshness::Latest || freshness == Freshness::Default && !is_mirror {
-                Visit::for_reading(node.clone(), caller.clone())
+                Visit::open(node.clone(), caller.clone())
                     .await?
                     .sync()
                     .await?;

@@ -240,10 +240,7 @@ async fn writing(
 ) -> Result<Reply, Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
     on_node(site, async move |_, node| {
-        let mut visit = Visit::for_writing(node, caller).await?;
-        let outcome = work(&mut visit).await;
-        visit.leave();
-        outcome
+        work(&mut Visit::open(node, caller).await?).await
     })
     .await
 }
