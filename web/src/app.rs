@@ -256,7 +256,7 @@ impl App {
         let on_wide = (!narrow && model.ui.tab.is_narrow()).then(|| model.right_tab());
         let chosen = on_wide.unwrap_or(model.ui.tab);
         let shown = |tab: &Tab| model.course.learning || *tab != Tab::Lesson;
-        let all: Vec<Tab> = Tab::ALL.into_iter().filter(shown).collect();
+        let all: Vec<Tab> = Tab::ALL.iter().copied().filter(shown).collect();
         let names = all.iter().map(|tab| TabName {
             id: tab.key(),
             name: model.words.get(tab.key()),

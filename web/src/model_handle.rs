@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use otterkeeper_web_model::export_format::Download;
 use otterkeeper_web_model::state::{Action, Model};
+use strum::VariantArray;
 use yew::{Callback, Properties};
 
 #[derive(Clone)]
@@ -95,7 +96,7 @@ impl PartialEq for ModelHandle {
 
 /// A part of the page that is drawn as a whole. While the run plays, the parts take turns: a frame
 /// draws at most one of them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 pub(crate) enum Part {
     Stage,
     Logs,
@@ -109,15 +110,7 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Stage,
-        Self::Logs,
-        Self::Story,
-        Self::Right,
-        Self::Diagram,
-        Self::Time,
-        Self::Frame,
-    ];
+    pub(crate) const ALL: &[Self] = Self::VARIANTS;
 
     /// The minimum time between two redraws, in ms.
     const fn pause(self, rare: bool) -> f64 {
@@ -145,7 +138,7 @@ impl Turns {
         let pause = |part: &Part| part.pause(rare.contains(part));
         let waits = |part: &Part| now - self.last[*part as usize].1 - pause(part);
         let due = |part: &Part| self.last[*part as usize].0 != version && 0.0 <= waits(part);
-        let parts = Part::ALL.into_iter().filter(due);
+        let parts = Part::ALL.iter().copied().filter(due);
         let next = parts.max_by(|a, b| waits(a).total_cmp(&waits(b)))?;
         self.last[next as usize] = (version, now);
         Some(next)

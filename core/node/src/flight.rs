@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
@@ -99,7 +100,7 @@ pub const fn is_rare(note: &Note) -> bool {
 
 /// The kind of a message between members. The order of the variants is part of the recording
 /// format.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, VariantArray)]
 #[repr(u8)]
 pub enum Kind {
     /// `Message::PreVote` of Raft.
@@ -142,26 +143,7 @@ pub enum Kind {
 
 impl Kind {
     /// All kinds, in the order of their numbers.
-    pub const ALL: [Self; 18] = [
-        Self::PreVote,
-        Self::PreVoteReply,
-        Self::Vote,
-        Self::VoteReply,
-        Self::Append,
-        Self::Appended,
-        Self::Rejected,
-        Self::Heartbeat,
-        Self::HeartbeatReply,
-        Self::SnapshotOffer,
-        Self::SnapshotPull,
-        Self::SnapshotPart,
-        Self::TimeoutNow,
-        Self::ReadIndex,
-        Self::ReadIndexReply,
-        Self::Forward,
-        Self::Touch,
-        Self::Digest,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 }
 
 /// A message between members without its payload. A field that the kind does not have is 0.
@@ -550,8 +532,7 @@ mod tests {
             term: Term(term),
             index: Index(index),
         };
-        for (place, kind) in Kind::ALL.into_iter().enumerate() {
-            assert_eq!(kind as usize, place);
+        for &kind in Kind::ALL {
             let message = Header {
                 kind,
                 yes: true,

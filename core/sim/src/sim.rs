@@ -322,7 +322,7 @@ impl Sim {
     /// How often each kind of fault has been drawn so far.
     pub fn faults_drawn(&self) -> impl Iterator<Item = (Fault, u64)> {
         let drawn = self.nemesis.iter().flat_map(|nemesis| nemesis.drawn);
-        Fault::ALL.into_iter().zip(drawn)
+        Fault::ALL.iter().copied().zip(drawn)
     }
 
     /// The interventions so far, with their moments. Faults that were drawn are not among them.

@@ -19,16 +19,20 @@ use super::samples::{entries, log_id, meta};
 
 pub(super) fn records() -> Vec<Record> {
     let (two, term) = (NodeId(2), Term(7));
-    let headers = Kind::ALL.into_iter().zip(1..).map(|(kind, number)| Header {
-        kind,
-        yes: number % 2 == 0,
-        term,
-        entry: log_id(6, 300),
-        index: Index(if number % 3 == 0 { 0 } else { 299 }),
-        number,
-        count: 2,
-        bytes: 1_000,
-    });
+    let headers = Kind::ALL
+        .iter()
+        .copied()
+        .zip(1..)
+        .map(|(kind, number)| Header {
+            kind,
+            yes: number % 2 == 0,
+            term,
+            entry: log_id(6, 300),
+            index: Index(if number % 3 == 0 { 0 } else { 299 }),
+            number,
+            count: 2,
+            bytes: 1_000,
+        });
     let messages = headers.map(|header| What::Received { from: two, header });
     let header = Header::of_message(&super::samples::messages()[0]);
     let others = [

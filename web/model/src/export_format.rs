@@ -1,8 +1,10 @@
 //! The formats in which a run, or the picture of it, can be saved, and the files that come of it.
 
 use otterkeeper_sim::scenario::export::Kind;
+use strum::{IntoStaticStr, VariantArray};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "lowercase")]
 pub enum Format {
     /// The page's native format, and the only one that opens as fast as a link.
     Trace,
@@ -15,27 +17,11 @@ pub enum Format {
 }
 
 impl Format {
-    pub const ALL: [Self; 7] = [
-        Self::Trace,
-        Self::Scenario,
-        Self::Rust,
-        Self::Perfetto,
-        Self::ShiViz,
-        Self::Lanes,
-        Self::Svg,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// The name in tests and in the console.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Trace => "trace",
-            Self::Scenario => "scenario",
-            Self::Rust => "rust",
-            Self::Perfetto => "perfetto",
-            Self::ShiViz => "shiviz",
-            Self::Lanes => "lanes",
-            Self::Svg => "svg",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     const fn extension(self) -> &'static str {

@@ -14,6 +14,7 @@ use core::cell::Cell;
 
 use otterkeeper_api::doctor::Finding;
 use otterkeeper_api::top::Order;
+use strum::VariantArray;
 
 pub use self::json::{ApiError, Reply};
 pub use self::listing::{Listing, UNKNOWN, filter_parameter};
@@ -35,7 +36,7 @@ pub use self::znodes::value::{HEX_LINE, Notation};
 pub use self::znodes::watchers::Watchers;
 
 /// What the side of the page shows of the real cluster.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 pub enum Side {
     /// The changes of leader, which a wide page shows all the time.
     Story,
@@ -48,14 +49,7 @@ pub enum Side {
 }
 
 impl Side {
-    pub const ALL: [Self; 6] = [
-        Self::Story,
-        Self::Table,
-        Self::Members,
-        Self::Sessions,
-        Self::Watches,
-        Self::Metrics,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// The translation key of its name, which is also its test ID.
     pub const fn key(self) -> &'static str {

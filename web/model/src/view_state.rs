@@ -2,6 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::{ClientId, FlightId};
+use strum::VariantArray;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Selection {
@@ -12,7 +13,7 @@ pub enum Selection {
 }
 
 /// The tabs of the right-hand panel, or of the sheet on a narrow screen.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum Tab {
     Lesson,
     Story,
@@ -27,17 +28,7 @@ pub enum Tab {
 }
 
 impl Tab {
-    pub const ALL: [Self; 9] = [
-        Self::Lesson,
-        Self::Story,
-        Self::Inspect,
-        Self::Znodes,
-        Self::Clients,
-        Self::History,
-        Self::Logs,
-        Self::Runs,
-        Self::Network,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// The tab's key without the `tab-` prefix.
     pub fn name(self) -> &'static str {
@@ -60,7 +51,7 @@ impl Tab {
     }
 
     pub fn called(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|tab| tab.name() == name)
+        Self::ALL.iter().copied().find(|tab| tab.name() == name)
     }
 
     /// Whether it is a tab on a narrow screen only; a wide one shows it all the time.

@@ -108,7 +108,7 @@ fn loader(handle: &ModelHandle) -> JsValue {
 fn exporter(handle: &ModelHandle) -> JsValue {
     let handle = handle.clone();
     let export = move |format: Option<String>| -> JsValue {
-        let named = |name: String| Format::ALL.into_iter().find(|one| one.name() == name);
+        let named = |name: String| Format::ALL.iter().copied().find(|one| one.name() == name);
         let format = format.and_then(named).unwrap_or(Format::Trace);
         let bytes = exported(&handle.read(), format);
         match format {

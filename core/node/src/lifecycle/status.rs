@@ -4,6 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use strum::IntoStaticStr;
+
 use super::greeting::NoReply;
 use super::record::{Origin, State};
 use super::rivals::list;
@@ -16,7 +18,8 @@ use crate::node::View;
 const REPEAT_AFTER: Span = Span::from_ms(60_000);
 const NEWS_AFTER: Span = Span::from_ms(1_000);
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Phase {
     Listening,
     Forming,
@@ -58,22 +61,8 @@ pub struct Status {
 
 impl Phase {
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Listening => "listening",
-            Self::Forming => "forming",
-            Self::Comparing => "comparing",
-            Self::Waiting => "waiting",
-            Self::Filling => "filling",
-            Self::Provisional => "provisional",
-            Self::Joining => "joining",
-            Self::Mirroring => "mirroring",
-            Self::Switching => "switching",
-            Self::Member => "member",
-            Self::Removed => "removed",
-            Self::Yielded => "yielded",
-            Self::OldCopy => "old-copy",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     fn until(self, message: impl Into<String>, remedy: impl Into<Option<Remedy>>) -> Status {

@@ -3,9 +3,23 @@
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
+use strum::{IntoStaticStr, VariantArray};
 
 /// An error returned by the server. The discriminants are ZooKeeper's error codes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Debug,
+    Serialize,
+    Deserialize,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Error {
     /// In the results of a failed multi: this operation preceded the failed one and was rolled
     /// back.
@@ -66,34 +80,7 @@ pub enum Error {
 
 impl Error {
     /// All errors, in declaration order.
-    pub const ALL: &'static [Self] = &[
-        Self::Ok,
-        Self::SystemError,
-        Self::RuntimeInconsistency,
-        Self::MarshallingError,
-        Self::Unimplemented,
-        Self::BadArguments,
-        Self::NewConfigNoQuorum,
-        Self::ReconfigInProgress,
-        Self::NoNode,
-        Self::NoAuth,
-        Self::BadVersion,
-        Self::NoChildrenForEphemerals,
-        Self::NodeExists,
-        Self::NotEmpty,
-        Self::SessionExpired,
-        Self::InvalidAcl,
-        Self::AuthFailed,
-        Self::SessionMoved,
-        Self::NotReadOnly,
-        Self::EphemeralOnLocalSession,
-        Self::NoWatcher,
-        Self::ReconfigDisabled,
-        Self::SessionClosedRequireSaslAuth,
-        Self::QuotaExceeded,
-        Self::ThrottledOp,
-        Self::OutcomeUnknown,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// ZooKeeper's error code.
     #[must_use]
@@ -103,35 +90,8 @@ impl Error {
 
     /// The error's name in JSON, for example `NO_NODE`.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Ok => "OK",
-            Self::SystemError => "SYSTEM_ERROR",
-            Self::RuntimeInconsistency => "RUNTIME_INCONSISTENCY",
-            Self::MarshallingError => "MARSHALLING_ERROR",
-            Self::Unimplemented => "UNIMPLEMENTED",
-            Self::BadArguments => "BAD_ARGUMENTS",
-            Self::NewConfigNoQuorum => "NEW_CONFIG_NO_QUORUM",
-            Self::ReconfigInProgress => "RECONFIG_IN_PROGRESS",
-            Self::NoNode => "NO_NODE",
-            Self::NoAuth => "NO_AUTH",
-            Self::BadVersion => "BAD_VERSION",
-            Self::NoChildrenForEphemerals => "NO_CHILDREN_FOR_EPHEMERALS",
-            Self::NodeExists => "NODE_EXISTS",
-            Self::NotEmpty => "NOT_EMPTY",
-            Self::SessionExpired => "SESSION_EXPIRED",
-            Self::InvalidAcl => "INVALID_ACL",
-            Self::AuthFailed => "AUTH_FAILED",
-            Self::SessionMoved => "SESSION_MOVED",
-            Self::NotReadOnly => "NOT_READ_ONLY",
-            Self::EphemeralOnLocalSession => "EPHEMERAL_ON_LOCAL_SESSION",
-            Self::NoWatcher => "NO_WATCHER",
-            Self::ReconfigDisabled => "RECONFIG_DISABLED",
-            Self::SessionClosedRequireSaslAuth => "SESSION_CLOSED_REQUIRE_SASL_AUTH",
-            Self::QuotaExceeded => "QUOTA_EXCEEDED",
-            Self::ThrottledOp => "THROTTLED_OP",
-            Self::OutcomeUnknown => "OUTCOME_UNKNOWN",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     warnings.extend(backup::warning().map(of_kind("backup")));
     warnings.extend(foreign_folder::warning().map(of_kind("foreign_folder")));
     warnings.extend(old_server::warning().map(of_kind("zookeeper_can_start")));
-    for (damage, _) in Damage::ALL {
+    for &damage in Damage::ALL {
         let kind = if damage.is_open() {
             Warning::DAMAGE
         } else {

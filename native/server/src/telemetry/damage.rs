@@ -5,11 +5,14 @@ use core::time::Duration;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use strum::{IntoStaticStr, VariantArray};
+
 /// For how long `doctor` mentions damage that has been repaired.
 const REMEMBER_FOR: Duration = Duration::from_hours(24);
 
-/// What is damaged.
-#[derive(Clone, Copy)]
+/// What is damaged. Its name is a label in the metrics.
+#[derive(Clone, Copy, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum Damage {
     Directory,
     Identity,
@@ -42,17 +45,7 @@ impl Finding {
 }
 
 impl Damage {
-    /// Each kind, with its label in the metrics.
-    pub(crate) const ALL: [(Self, &str); 8] = [
-        (Self::Directory, "directory"),
-        (Self::Identity, "identity"),
-        (Self::Log, "log"),
-        (Self::Mark, "mark"),
-        (Self::Snapshot, "snapshot"),
-        (Self::Memory, "memory"),
-        (Self::ReceivedSnapshot, "received_snapshot"),
-        (Self::SentSnapshot, "sent_snapshot"),
-    ];
+    pub(crate) const ALL: &[Self] = Self::VARIANTS;
 
     /// What to do while the damage lasts.
     const fn remedy(self) -> &'static str {

@@ -4,6 +4,7 @@ use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 
 use otterkeeper_node::request::{Change, NodeRequest, Op, Request};
+use strum::{IntoStaticStr, VariantArray};
 
 /// Upper bounds of the buckets in microseconds, with the labels that `/metrics` uses for them.
 pub(crate) const BOUNDS: [(u64, &str); 13] = [
@@ -35,7 +36,8 @@ static REQUESTS: [Durations; Operation::ALL.len()] =
     [const { Durations::new() }; Operation::ALL.len()];
 
 /// What a client asks for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum Operation {
     Read,
     /// A linearizable read, and `sync`.
@@ -51,16 +53,7 @@ pub(crate) enum Operation {
 
 impl Operation {
     /// All operations, in the order of the enum.
-    pub(crate) const ALL: [Self; 8] = [
-        Self::Read,
-        Self::Sync,
-        Self::Create,
-        Self::Set,
-        Self::Delete,
-        Self::Multi,
-        Self::Session,
-        Self::Other,
-    ];
+    pub(crate) const ALL: &[Self] = Self::VARIANTS;
 
     pub(crate) const fn is_write(self) -> bool {
         matches!(self, Self::Create | Self::Set | Self::Delete | Self::Multi)
@@ -95,17 +88,8 @@ impl Operation {
     }
 
     /// Its name in the metrics.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Read => "read",
-            Self::Sync => "sync",
-            Self::Create => "create",
-            Self::Set => "set",
-            Self::Delete => "delete",
-            Self::Multi => "multi",
-            Self::Session => "session",
-            Self::Other => "other",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 
     pub(crate) fn durations(self) -> &'static Durations {
@@ -246,10 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_have_their_places() {
-        for (place, operation) in Operation::ALL.into_iter().enumerate() {
-            assert_eq!(operation as usize, place);
-        }
+    fn a_request_counts_as_its_operation() {
         let create = "{\"id\": 1, \"op\": \"create\", \"path\": \"/a\"}";
         let (_, create) = otterkeeper_node::wire::json::decode_request(create).unwrap();
         assert_eq!(Operation::of(&create.into()), Operation::Create);

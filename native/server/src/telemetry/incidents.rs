@@ -7,12 +7,13 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use otterkeeper_node::base::id::Index;
+use strum::VariantArray;
 
 /// Time between two log lines about incidents of one kind.
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
 /// A kind of incident.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 pub(crate) enum Incident {
     /// A connection was closed: there are as many as `--connections` permits.
     TooManyConnections,
@@ -59,28 +60,7 @@ pub(crate) enum Incident {
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 20] = [
-        Self::TooManyConnections,
-        Self::TooManyFiles,
-        Self::NoSession,
-        Self::SlowReader,
-        Self::LongRequest,
-        Self::Malformed,
-        Self::NoTls,
-        Self::CrowdedAddress,
-        Self::ClientAhead,
-        Self::WrongEnsemble,
-        Self::StalledRequest,
-        Self::TooManyUnidentified,
-        Self::Rebalanced,
-        Self::FailedLogin,
-        Self::LongWrite,
-        Self::Throttled,
-        Self::SessionExpired,
-        Self::SlowSync,
-        Self::LateStep,
-        Self::DiskFull,
-    ];
+    pub(crate) const ALL: &[Self] = Self::VARIANTS;
 
     /// Why a connection was closed, as its metric says; `None` if it was not.
     pub(crate) fn closing_reason(self) -> Option<&'static str> {
@@ -194,9 +174,6 @@ mod tests {
 
     #[test]
     fn each_is_counted_and_few_are_logged() {
-        for (place, incident) in Incident::ALL.into_iter().enumerate() {
-            assert_eq!(incident as usize, place);
-        }
         // No other test of this package has slow writes.
         let (start, kind) = (Instant::now(), Incident::SlowSync);
         assert_eq!(count_one(kind, start), Some(0));

@@ -50,7 +50,7 @@ fn items(props: &PanelProps) -> Html {
     };
     // A recording can only be exported as a picture.
     let fits = |form: &Format| model.recorded.is_none() || *form == Format::Svg;
-    let all: Vec<Html> = Format::ALL.into_iter().filter(fits).map(item).collect();
+    let all: Vec<Html> = Format::ALL.iter().copied().filter(fits).map(item).collect();
     let picked = props
         .handle
         .listener(move |handle, event: Event| export::picked(handle, &event));

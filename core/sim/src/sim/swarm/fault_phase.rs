@@ -188,7 +188,8 @@ impl<'a> FaultPhase<'a> {
         };
         let is_wide = windows(config) == windows(&usual);
         let faults = Lasting::ALL
-            .into_iter()
+            .iter()
+            .copied()
             .filter(|fault| is_wide || !fault.slows_all());
         let faults: Vec<Lasting> = faults.collect();
         let fault = match self.wanted {

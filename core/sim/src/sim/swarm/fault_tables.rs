@@ -195,7 +195,7 @@ fn try_faults<T: Operation>(
 fn faults_among(members: &[(&str, NodeId)]) -> Vec<(String, Fault)> {
     let mut faults = Vec::new();
     for (position, &(part, id)) in members.iter().enumerate() {
-        for kind in MemberFault::ALL {
+        for &kind in MemberFault::ALL {
             faults.push((format!("{kind:?} of the {part}"), Fault::Member(kind, id)));
         }
         for &(other_part, other) in &members[position + 1..] {

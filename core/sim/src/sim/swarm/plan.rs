@@ -4,6 +4,8 @@
 use alloc::string::String;
 use alloc::{format, vec};
 
+use strum::{IntoStaticStr, VariantArray};
+
 use super::SeedOptions;
 use crate::base::id::Index;
 use crate::base::rng::Rng;
@@ -16,7 +18,8 @@ use crate::sim::{Faults, SimSettings, Workload};
 pub(super) const OLD_DATA: u64 = 1 << 40;
 
 /// Families of faults.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Profile {
     /// The seed draws the families.
     Mixed,
@@ -42,34 +45,12 @@ pub enum Profile {
 
 impl Profile {
     /// All profiles.
-    pub const ALL: &'static [Self] = &[
-        Self::Mixed,
-        Self::Calm,
-        Self::Lossy,
-        Self::Partitions,
-        Self::Clocks,
-        Self::Crashes,
-        Self::Stalls,
-        Self::Snapshots,
-        Self::Members,
-        Self::Storm,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// The name on a command line.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Mixed => "mixed",
-            Self::Calm => "calm",
-            Self::Lossy => "lossy",
-            Self::Partitions => "partitions",
-            Self::Clocks => "clocks",
-            Self::Crashes => "crashes",
-            Self::Stalls => "stalls",
-            Self::Snapshots => "snapshots",
-            Self::Members => "members",
-            Self::Storm => "storm",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -2,9 +2,12 @@
 
 use alloc::string::String;
 
+use strum::{IntoStaticStr, VariantArray};
+
 /// A safety or liveness property of a cluster.
 // See docs/invariants.md.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Property {
     /// At most one leader is elected in a term, and no member votes for two candidates.
     ElectionSafety,
@@ -24,10 +27,12 @@ pub enum Property {
     LatestConfiguration,
     /// The configuration changes one step at a time, and only members that have caught up get a
     /// vote.
+    #[strum(serialize = "one-change-at-a-time")]
     OneChange,
     /// No member halts or refuses its own disk, unless an older disk was put in its place.
     NoHalt,
     /// Each call gets one reply, in the order of calls, and of the kind that the call asks for.
+    #[strum(serialize = "answers-in-order")]
     Answers,
     /// What a client sees never goes back in time, whichever member it asks, so it sees its own
     /// writes.
@@ -124,100 +129,12 @@ const EARLIER: [(&str, Property); 10] = [
 
 impl Property {
     /// All properties, in the order in which reports list them.
-    pub const ALL: &'static [Self] = &[
-        Self::ElectionSafety,
-        Self::LeaderAppendOnly,
-        Self::LogMatching,
-        Self::LeaderCompleteness,
-        Self::StateMachineSafety,
-        Self::DurableBeforeSent,
-        Self::StalledLeaderStepsDown,
-        Self::LatestConfiguration,
-        Self::OneChange,
-        Self::NoHalt,
-        Self::Answers,
-        Self::MonotonicClients,
-        Self::NoStaleReads,
-        Self::NoLostWrite,
-        Self::ExactlyOnce,
-        Self::AllOrNothing,
-        Self::SequenceNumbers,
-        Self::Ephemerals,
-        Self::NoEarlyExpiry,
-        Self::WatchesOnce,
-        Self::WatchBeforeNewData,
-        Self::PersistentWatches,
-        Self::Permissions,
-        Self::ExpirableZnodes,
-        Self::Linearizable,
-        Self::OneHolder,
-        Self::StalledMemberLetsGo,
-        Self::SilentSessionEnds,
-        Self::MajorityCommits,
-        Self::WrongClockNeverLeads,
-        Self::NoSessionOutlivesHistory,
-        Self::NoEventTwice,
-        Self::FeatureLevelSupported,
-        Self::ShortLogStopsStart,
-        Self::MemoryWithinLimits,
-        Self::LoadHarmsNoOne,
-        Self::FollowerCatchesUp,
-        Self::AutoJoinIsSafe,
-        Self::OneHistory,
-        Self::MirrorHasData,
-        Self::AdviceWorks,
-        Self::WantedServerJoins,
-        Self::ShortOutageKeepsClients,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     /// The stable name in scripts, JSON and page texts, such as `election-safety`.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::ElectionSafety => "election-safety",
-            Self::LeaderAppendOnly => "leader-append-only",
-            Self::LogMatching => "log-matching",
-            Self::LeaderCompleteness => "leader-completeness",
-            Self::StateMachineSafety => "state-machine-safety",
-            Self::DurableBeforeSent => "durable-before-sent",
-            Self::StalledLeaderStepsDown => "stalled-leader-steps-down",
-            Self::LatestConfiguration => "latest-configuration",
-            Self::OneChange => "one-change-at-a-time",
-            Self::NoHalt => "no-halt",
-            Self::Answers => "answers-in-order",
-            Self::MonotonicClients => "monotonic-clients",
-            Self::NoStaleReads => "no-stale-reads",
-            Self::NoLostWrite => "no-lost-write",
-            Self::ExactlyOnce => "exactly-once",
-            Self::AllOrNothing => "all-or-nothing",
-            Self::SequenceNumbers => "sequence-numbers",
-            Self::Ephemerals => "ephemerals",
-            Self::NoEarlyExpiry => "no-early-expiry",
-            Self::WatchesOnce => "watches-once",
-            Self::WatchBeforeNewData => "watch-before-new-data",
-            Self::PersistentWatches => "persistent-watches",
-            Self::Permissions => "permissions",
-            Self::ExpirableZnodes => "expirable-znodes",
-            Self::Linearizable => "linearizable",
-            Self::OneHolder => "one-holder",
-            Self::StalledMemberLetsGo => "stalled-member-lets-go",
-            Self::SilentSessionEnds => "silent-session-ends",
-            Self::MajorityCommits => "majority-commits",
-            Self::WrongClockNeverLeads => "wrong-clock-never-leads",
-            Self::NoSessionOutlivesHistory => "no-session-outlives-history",
-            Self::NoEventTwice => "no-event-twice",
-            Self::FeatureLevelSupported => "feature-level-supported",
-            Self::ShortLogStopsStart => "short-log-stops-start",
-            Self::MemoryWithinLimits => "memory-within-limits",
-            Self::LoadHarmsNoOne => "load-harms-no-one",
-            Self::FollowerCatchesUp => "follower-catches-up",
-            Self::AutoJoinIsSafe => "auto-join-is-safe",
-            Self::OneHistory => "one-history",
-            Self::MirrorHasData => "mirror-has-data",
-            Self::AdviceWorks => "advice-works",
-            Self::WantedServerJoins => "wanted-server-joins",
-            Self::ShortOutageKeepsClients => "short-outage-keeps-clients",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Whether only the swarm can put this property to the test, because it needs a restore, a

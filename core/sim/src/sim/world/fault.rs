@@ -4,6 +4,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use strum::VariantArray;
+
 use super::clock::DRIFT_PER_MILLE;
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
@@ -12,7 +14,7 @@ use crate::sim::profile::{DiskProfile, Faults, LinkProfile};
 use crate::sim::{ClientId, SimAction};
 
 /// A kind of random fault.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, VariantArray)]
 pub enum Fault {
     /// A member's process ends.
     Crash,
@@ -62,30 +64,7 @@ pub enum Fault {
 
 impl Fault {
     /// All kinds, in the order of the enum.
-    pub const ALL: [Self; 22] = [
-        Self::Crash,
-        Self::CrashAll,
-        Self::Pause,
-        Self::Halves,
-        Self::Bridge,
-        Self::OneWay,
-        Self::Blind,
-        Self::Flap,
-        Self::IsolateLeader,
-        Self::Clog,
-        Self::Detour,
-        Self::Freeze,
-        Self::Slow,
-        Self::Drift,
-        Self::Jump,
-        Self::DropClient,
-        Self::Snapshot,
-        Self::Campaign,
-        Self::Transfer,
-        Self::Members,
-        Self::Wipe,
-        Self::Bounce,
-    ];
+    pub const ALL: &[Self] = Self::VARIANTS;
 
     const fn weight(self, faults: &Faults) -> u32 {
         match self {
@@ -232,7 +211,7 @@ impl Nemesis {
         let faults = self.faults;
         let weight = |fault: &Fault| u64::from(fault.weight(&faults));
         let mut place = self.rng.below(Fault::ALL.iter().map(weight).sum());
-        Fault::ALL.into_iter().find(|fault| {
+        Fault::ALL.iter().copied().find(|fault| {
             let weight = weight(fault);
             let here = place < weight;
             place = place.saturating_sub(weight);

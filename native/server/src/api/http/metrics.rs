@@ -204,7 +204,7 @@ fn process(site: &Site, metrics: &mut Metrics) {
     let name = "request_seconds";
     let help = "Client request latency, by operation. Fast-path reads are sampled at 1 in 64.";
     metrics.head("histogram", name, help);
-    for operation in Operation::ALL {
+    for &operation in Operation::ALL {
         let label = format!("operation=\"{}\"", operation.name());
         metrics.histogram(name, &label, operation.durations());
     }
@@ -236,7 +236,7 @@ fn process(site: &Site, metrics: &mut Metrics) {
     let name = "connections_closed_total";
     let help = "Client connections closed by this server, by reason.";
     metrics.head("counter", name, help);
-    for incident in Incident::ALL {
+    for &incident in Incident::ALL {
         if let Some(reason) = incident.closing_reason() {
             let labels = format!("{{reason=\"{reason}\"}}");
             metrics.sample(name, &labels, count(incident));

@@ -3,6 +3,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use strum::VariantArray;
+
 use super::{FaultPhase, Flow, Over, Phase, TICK, TIMEOUT, WAITER, WRITER};
 use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -19,7 +21,7 @@ const EXPIRY_BOUND: Span = Span::from_ms(1_000);
 const SHORT_ELECTION: Span = Span::from_ms(1_000);
 const DAY: Span = Span::from_ms(86_400_000);
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 #[doc(hidden)]
 pub enum Lasting {
     Crash,
@@ -47,23 +49,7 @@ pub enum Lasting {
 }
 
 impl Lasting {
-    pub(super) const ALL: [Self; 15] = [
-        Self::Crash,
-        Self::Pause,
-        Self::CutOff,
-        Self::CutOffAndPaused,
-        Self::Mute,
-        Self::LateAndMute,
-        Self::Deaf,
-        Self::HungDisk,
-        Self::HungAndCutOff,
-        Self::Removal,
-        Self::SlowDisk,
-        Self::SlowDisks,
-        Self::SlowDisksAndCrash,
-        Self::WrongClock,
-        Self::ShortLog,
-    ];
+    pub(super) const ALL: &[Self] = Self::VARIANTS;
 
     pub(super) const fn slows_all(self) -> bool {
         matches!(self, Self::SlowDisks | Self::SlowDisksAndCrash)

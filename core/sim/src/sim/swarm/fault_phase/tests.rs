@@ -59,7 +59,7 @@ fn ride_out(seed: u64, trouble: Trouble, grace: Option<Span>) -> Result<bool, St
 
 #[test]
 fn a_cluster_as_shipped_rides_out_every_trouble() {
-    for trouble in Trouble::ALL {
+    for &trouble in Trouble::ALL {
         for seed in 1..=3 {
             let outcome = ride_out(seed, trouble, None);
             assert_eq!(outcome, Ok(true), "{trouble:?}, seed {seed}");

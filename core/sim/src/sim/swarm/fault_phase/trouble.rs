@@ -4,6 +4,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use strum::VariantArray;
+
 use super::{FaultPhase, FaultPhaseKind, Flow, HOLDER, Over, Phase, SET_UP, TIMEOUT};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -20,7 +22,7 @@ const AFTERWARDS: Span = Span::from_ms(5_000);
 /// leader, for an election, and for trying the other members.
 const MOVING: Span = Span::from_ms(3_000);
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 #[doc(hidden)]
 pub enum Trouble {
     /// The links hold back all messages for up to 6 s.
@@ -45,19 +47,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    pub(super) const ALL: [Self; 11] = [
-        Self::FollowerLinksStall,
-        Self::LeaderLinksStall,
-        Self::AllLinksStall,
-        Self::FollowerPaused,
-        Self::LeaderPaused,
-        Self::FollowersApart,
-        Self::LossyLink,
-        Self::SlowFollowerDisk,
-        Self::SlowDisks,
-        Self::Throttled,
-        Self::HolderCutOff,
-    ];
+    pub(super) const ALL: &[Self] = Self::VARIANTS;
 
     const fn hits_leader(self) -> bool {
         matches!(

@@ -1,12 +1,14 @@
 //! The faults of the tables.
 
+use strum::VariantArray;
+
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::node::{Damage, NodeInput};
 use crate::sim::verify::monitor::SLOWEST_SYNC;
 use crate::sim::{Sim, SimAction, place_of};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, VariantArray)]
 pub(super) enum MemberFault {
     Crash,
     /// A crash that does not close the peers' connections.
@@ -31,21 +33,7 @@ pub(super) enum MemberFault {
 }
 
 impl MemberFault {
-    pub(super) const ALL: [Self; 13] = [
-        Self::Crash,
-        Self::PowerLoss,
-        Self::Restart,
-        Self::Pause,
-        Self::CutOff,
-        Self::Mute,
-        Self::Deaf,
-        Self::HungDisk,
-        Self::SlowDisk,
-        Self::FullDisk,
-        Self::LostDisk,
-        Self::LostDirectory,
-        Self::WrongClock,
-    ];
+    pub(super) const ALL: &[Self] = Self::VARIANTS;
 
     pub(super) fn start(self, sim: &mut Sim, node: NodeId) {
         let others = sim.nodes().filter(|id| *id != node);

@@ -123,7 +123,7 @@ fn try_choices(voters: u8, fault_sets: &[Vec<MemberFault>], after: Span, causes:
 }
 
 fn single_faults() -> Vec<Vec<MemberFault>> {
-    MemberFault::ALL.map(|fault| Vec::from([fault])).into()
+    MemberFault::ALL.chunks(1).map(Vec::from).collect()
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn a_faulty_leader_passes_over_a_faulty_follower() {
 #[test]
 fn any_two_faulty_followers_are_passed_over() {
     let mut pairs = Vec::new();
-    for (position, first) in MemberFault::ALL.into_iter().enumerate() {
+    for (position, first) in MemberFault::ALL.iter().copied().enumerate() {
         for second in &MemberFault::ALL[position..] {
             pairs.push(Vec::from([first, *second]));
         }

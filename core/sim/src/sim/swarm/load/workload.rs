@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use core::iter::repeat_n;
 
 use bytes::Bytes;
+use strum::VariantArray;
 
 use super::client::{Client, TIMEOUT};
 use super::{Flow, Load, Over, Phase, TICK, WORK_PER_TICK, per_tick, scaled};
@@ -28,7 +29,7 @@ const A_FEW_SECONDS: Span = Span::from_ms(5_000);
 /// ongoing writes.
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, VariantArray)]
 #[doc(hidden)]
 pub enum Workload {
     /// Many clients pipeline values of up to 900 kB through one member.
@@ -65,22 +66,7 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub(super) const ALL: [Self; 14] = [
-        Self::LargeWrites,
-        Self::WideParent,
-        Self::CleanUp,
-        Self::Herd,
-        Self::Cache,
-        Self::Watchers,
-        Self::CatchUp,
-        Self::Pipelines,
-        Self::StalledReaders,
-        Self::Churn,
-        Self::LongRequest,
-        Self::SlowLink,
-        Self::StalledWriters,
-        Self::Oversized,
-    ];
+    pub(super) const ALL: &[Self] = Self::VARIANTS;
 
     /// The smallest share of a memory budget, in MiB, under which this load harms no one.
     pub(super) const fn least_share_mib(self) -> u64 {

@@ -110,7 +110,8 @@ pub(super) fn put_connections(node: &NodeHandle, peers: &Peers, metrics: &mut Me
 pub(super) fn put_damage(metrics: &mut Metrics) {
     let mut put = |kind, name, help, value: fn(Damage) -> u64| {
         metrics.head(kind, name, help);
-        for (damage, label) in Damage::ALL {
+        for &damage in Damage::ALL {
+            let label: &str = damage.into();
             metrics.sample(name, &format!("{{what=\"{label}\"}}"), value(damage));
         }
     };
