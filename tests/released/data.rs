@@ -7,7 +7,7 @@ mod v0_1_5;
 mod v0_1_6;
 
 use core::ops::Range;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::path::Path;
 
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
@@ -21,11 +21,8 @@ use otterkeeper_server::storage::files::Dir;
 use otterkeeper_server::storage::identity::DataDir;
 use otterkeeper_server::storage::snapshots::Snapshots;
 use otterkeeper_server::storage::wal::{SEGMENT_BYTES, Wal};
-use otterkeeper_tests::process::{
-    Cluster, WAIT_TIMEOUT, lock_fixed_ports, otterkeeper, temp_folder,
-};
+use otterkeeper_tests::process::{Cluster, Socket, lock_fixed_ports, otterkeeper, temp_folder};
 use serde_json::{Value, json};
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 use super::{LEVEL, path, text, unpack, wait_for_level};
 use crate::security::administrators::TOKEN;
@@ -140,12 +137,14 @@ impl Fixture {
         // 0.1.2 left this znode open after a swap, and later versions repair its ACL.
         let is_repaired =
             |request: &Value| self.is_swapped() && request["path"] == "/zookeeper/config";
-        self.assert_same_answers(|request| (!is_repaired(request)).then(|| session.ask(request)));
+        self.assert_same_answers(|request| {
+            (!is_repaired(request)).then(|| session.ask(request.clone()))
+        });
     }
 
     /// The server's answer to the recorded session.
     pub(super) fn try_to_resume(&self, server: &str) -> Value {
-        Session::open(server).ask(&self.reconnect())
+        Socket::open(server).ask(self.reconnect())
     }
 
     /// The request that resumes the recorded session.
@@ -158,9 +157,9 @@ impl Fixture {
     }
 
     /// Resumes the recorded session at a server.
-    fn resume(&self, server: &str) -> Session {
-        let (connect, mut session) = (self.reconnect(), Session::open(server));
-        let answer = session.ask(&connect);
+    fn resume(&self, server: &str) -> Socket {
+        let (connect, mut session) = (self.reconnect(), Socket::open(server));
+        let answer = session.ask(connect.clone());
         assert_eq!(answer["ok"]["session"], connect["session"], "{answer}");
         log_in(&mut session);
         session
@@ -192,10 +191,10 @@ impl Fixture {
 }
 
 /// Authenticates as the user who made the recording, and waits until the server is up to date.
-fn log_in(session: &mut Session) {
+fn log_in(session: &mut Socket) {
     let auth = json!({ "op": "auth", "scheme": "digest", "data": { "text": ANN } });
-    assert_eq!(session.ask(&auth)["ok"]["type"], "authenticated");
-    session.ask(&json!({ "op": "sync", "path": "/" }));
+    assert_eq!(session.ask(auth)["ok"]["type"], "authenticated");
+    session.ask(json!({ "op": "sync", "path": "/" }));
 }
 
 /// Whether all that was said then is said now; there may be more.
@@ -205,37 +204,6 @@ fn has(now: &Value, then: &Value) -> bool {
             .iter()
             .all(|(name, then)| now.get(name).is_some_and(|now| has(now, then))),
         _ => now == then,
-    }
-}
-
-/// A connection that speaks JSON.
-struct Session(WebSocket<TcpStream>);
-
-impl Session {
-    fn open(server: &str) -> Self {
-        let stream = TcpStream::connect(server).expect("it listens");
-        stream
-            .set_read_timeout(Some(WAIT_TIMEOUT))
-            .expect("it is open");
-        let opened = tungstenite::client(format!("ws://{server}/ws"), stream);
-        Self(opened.expect("it is served").0)
-    }
-
-    fn ask(&mut self, request: &Value) -> Value {
-        let id = 7;
-        let mut request = request.clone();
-        request["id"] = id.into();
-        self.0
-            .send(Message::text(request.to_string()))
-            .expect("it is open");
-        loop {
-            if let Message::Text(text) = self.0.read().expect("it stays open") {
-                let answer: Value = serde_json::from_str(&text).expect("it is JSON");
-                if answer["id"] == id {
-                    return answer;
-                }
-            }
-        }
     }
 }
 
@@ -319,16 +287,16 @@ fn assert_writes_continue(fixture: &Fixture, cluster: &Cluster) {
     let mut session = fixture.resume(&cluster.member(cluster.count() - 1).http);
     // A change that was made is not made again.
     let change = json!({ "op": "set", "path": "/app", "data": { "text": "a newer version" }, "version": 0, "number": 2 });
-    assert_eq!(session.ask(&change)["ok"]["stat"]["version"], 1);
+    assert_eq!(session.ask(change)["ok"]["stat"]["version"], 1);
     assert_counters_and_quota_continue(&mut session);
     // The session ends, and its znodes with it.
     let root = json!({ "op": "children", "path": "/session" });
     assert_eq!(
-        session.ask(&root)["ok"]["names"],
+        session.ask(root)["ok"]["names"],
         json!(["one", "s-0000000001"])
     );
     assert_eq!(
-        session.ask(&json!({ "op": "close" }))["ok"]["type"],
+        session.ask(json!({ "op": "close" }))["ok"]["type"],
         "closed"
     );
     let names = otterkeeper(&[
@@ -362,14 +330,14 @@ fn members_of_0_1_1_continue() {
     assert_writes_continue(&ORDINARY_0_1_1, &cluster);
 }
 
-fn assert_counters_and_quota_continue(session: &mut Session) {
+fn assert_counters_and_quota_continue(session: &mut Socket) {
     let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
-    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000013");
+    assert_eq!(session.ask(job)["ok"]["path"], "/queue/job-0000000013");
     let long =
         json!({ "op": "create", "path": "/app/more", "data": { "text": "x".repeat(1_000_000) } });
-    assert!(session.ask(&long)["ok"].is_object());
+    assert!(session.ask(long)["ok"].is_object());
     let long = json!({ "op": "set", "path": "/app", "data": { "text": "x".repeat(1_000_000) } });
-    assert_eq!(session.ask(&long)["error"], "QUOTA_EXCEEDED");
+    assert_eq!(session.ask(long)["error"], "QUOTA_EXCEEDED");
 }
 
 #[test]
@@ -384,9 +352,9 @@ fn members_that_began_as_a_mirror_in_0_1_1_continue() {
     let mut session = MIRRORED_0_1_1.resume(&cluster.member(2).http);
     // ZooKeeper numbered three jobs before the mirror copied it, and one after.
     let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
-    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000004");
+    assert_eq!(session.ask(job)["ok"]["path"], "/queue/job-0000000004");
     let forbidden = json!({ "op": "set", "path": "/followed", "data": null });
-    assert_eq!(session.ask(&forbidden)["error"], "NO_AUTH");
+    assert_eq!(session.ask(forbidden)["error"], "NO_AUTH");
 }
 
 #[test]
@@ -414,12 +382,12 @@ fn restore(archive: &str, source: &Fixture) {
 fn assert_restored(server: &str, source: &Fixture) {
     let answer = source.try_to_resume(server);
     assert_eq!(answer["error"], "SESSION_EXPIRED");
-    let mut session = Session::open(server);
-    session.ask(&json!({ "op": "connect" }));
+    let mut session = Socket::open(server);
+    session.ask(json!({ "op": "connect" }));
     log_in(&mut session);
     // The new cluster has other members.
     let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
-    source.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
+    source.assert_same_answers(|request| is_kept(request).then(|| session.ask(request.clone())));
     assert_counters_and_quota_continue(&mut session);
 }
 

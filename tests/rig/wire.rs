@@ -1,6 +1,8 @@
 //! ZooKeeper's frames, written and read by hand, so that no codec of ours comes between a test and
 //! a server. It knows connections and values, not their meaning.
 
+pub mod op;
+
 use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -34,6 +36,8 @@ pub struct Wire {
     address: String,
     /// The last request, which a failure prints.
     last: Vec<u8>,
+    /// The ID and the password of the session, once the server has granted one.
+    pub session: (i64, Vec<u8>),
 }
 
 impl Wire {
@@ -49,16 +53,31 @@ impl Wire {
             stream,
             address: address.to_owned(),
             last: Vec::new(),
+            session: (0, vec![0; 16]),
         })
     }
 
     /// A connection with a new session.
     #[must_use]
     pub fn session(address: &str, timeout_ms: i32) -> Self {
-        let mut wire = Self::open(address).expect("the server listens");
-        wire.send(&Jute::hello(0, timeout_ms).framed());
-        wire.frame().expect("a session");
-        wire
+        let wire = Self::open(address).expect("the server listens");
+        wire.connect(&Jute::hello(0, timeout_ms))
+    }
+
+    /// Sends a connect request, and waits for the session.
+    #[must_use]
+    pub fn connect(mut self, hello: &Jute) -> Self {
+        self.send(&hello.framed());
+        let granted = self.frame().expect("a session");
+        let mut granted = Reader(&granted[8..]);
+        let session = granted.long().zip(granted.buffer().flatten());
+        self.session = session.expect("an ID and a password");
+        self
+    }
+
+    /// The error code of the next reply.
+    pub fn next_error(&mut self) -> i32 {
+        error_of(&self.frame().expect("a reply")).expect("a header")
     }
 
     pub fn request(&mut self, xid: i32, op: i32, body: &[u8]) {

@@ -2,60 +2,11 @@
 //! admin token, and ending a session.
 
 use core::time::Duration;
-use std::net::TcpStream;
 use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, Request, feed, free_address, wait_until};
+use otterkeeper_tests::process::{Cluster, Request, Socket, feed, free_address, wait_until};
 use serde_json::{Value, json};
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
-
-struct Client {
-    socket: WebSocket<TcpStream>,
-    /// What has arrived besides replies.
-    events: Vec<Value>,
-}
-
-impl Client {
-    fn open(server: &str, query: &str) -> Self {
-        let stream = TcpStream::connect(server).unwrap();
-        stream
-            .set_read_timeout(Some(Duration::from_secs(30)))
-            .unwrap();
-        let (socket, _) = tungstenite::client(format!("ws://{server}/ws{query}"), stream).unwrap();
-        Self {
-            socket,
-            events: Vec::new(),
-        }
-    }
-
-    fn connect(server: &str) -> Self {
-        let mut client = Self::open(server, "");
-        client.ask(json!({"op": "connect"}));
-        client
-    }
-
-    fn read(&mut self) -> Value {
-        loop {
-            if let Message::Text(text) = self.socket.read().unwrap() {
-                return serde_json::from_str(&text).unwrap();
-            }
-        }
-    }
-
-    fn ask(&mut self, mut request: Value) -> Value {
-        request["id"] = 1.into();
-        self.socket
-            .send(Message::text(request.to_string()))
-            .unwrap();
-        loop {
-            let message = self.read();
-            if message["id"] == 1 {
-                return message;
-            }
-            self.events.push(message);
-        }
-    }
-}
+use tokio_tungstenite::tungstenite::Message;
 
 #[test]
 fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
@@ -63,7 +14,7 @@ fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
     let add =
         |since: &Value| json!({"op": "add_watch", "path": "/a", "recursive": true, "since": since});
     let set = |since: &Value| json!({"op": "set_watches", "watches": {"recursive": ["/a"]}, "since": since});
-    let mut first = Client::connect(&cluster.member(0).http);
+    let mut first = Socket::session(&cluster.member(0).http, 30_000);
     let start = first.ask(add(&Value::Null));
     // Equal events within one transaction differ only by their cursors.
     let ops = [
@@ -85,7 +36,7 @@ fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
     assert_eq!(first.events.len(), 12);
     for (seen, last) in [&start].into_iter().chain(&first.events).enumerate() {
         for (member, request) in [(1, add(&last["cursor"])), (2, set(&last["cursor"]))] {
-            let mut next = Client::connect(&cluster.member(member).http);
+            let mut next = Socket::session(&cluster.member(member).http, 30_000);
             assert!(next.ask(request)["cursor"].is_string());
             assert_eq!(next.events, first.events[seen..]);
         }
@@ -99,15 +50,15 @@ fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
 #[test]
 fn with_heartbeats_only_requests_keep_a_session() {
     let cluster = Cluster::start(1);
-    let mut client = Client::open(&cluster.servers(), "?heartbeat");
+    let mut client = Socket::open_with(&cluster.servers(), "?heartbeat");
     client.ask(json!({"op": "connect", "timeout_ms": 4000}));
     for _ in 0..7 {
-        assert_eq!(client.read(), json!({"heartbeat": true}));
+        assert_eq!(client.next_json(), json!({"heartbeat": true}));
         client.ask(json!({"op": "ping"}));
     }
     let mut pong = || {
-        client.socket.send(Message::Pong("".into())).unwrap();
-        client.read()
+        client.send(Message::Pong("".into())).unwrap();
+        client.next_json()
     };
     assert!((0..20).any(|_| pong()["bye"] == "expired"));
 }
@@ -164,11 +115,11 @@ fn the_admin_token_works_where_administration_is_served() {
     let auth = |token| json!({"op": "auth", "scheme": "token", "data": token});
     for (server, token) in [(&cluster.servers(), "kelp"), (&admin, "help"), (&admin, "")] {
         assert_eq!(
-            Client::connect(server).ask(auth(token))["error"],
+            Socket::session(server, 30_000).ask(auth(token))["error"],
             "AUTH_FAILED"
         );
     }
-    let mut client = Client::connect(&admin);
+    let mut client = Socket::session(&admin, 30_000);
     let acl = json!([{"perms": 1, "scheme": "world", "id": "anyone"}]);
     let write = json!({"op": "set_acl", "path": "/zookeeper/config", "acl": acl});
     assert_eq!(client.ask(write.clone())["error"], "NO_AUTH");
@@ -180,12 +131,12 @@ fn the_admin_token_works_where_administration_is_served() {
 fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     let cluster = Cluster::start(3);
     let (own, other) = (&cluster.member(0).http, &cluster.member(1).http);
-    let mut holder = Client::open(own, "");
+    let mut holder = Socket::open(own);
     let opened = holder.ask(json!({"op": "connect", "timeout_ms": 6000}))["ok"].take();
     let session = opened["session"].as_str().unwrap();
     let asked = Instant::now();
     holder.ask(json!({"op": "create", "path": "/lock", "mode": "ephemeral"}));
-    let mut observer = Client::connect(other);
+    let mut observer = Socket::session(other, 30_000);
     let (_, listing, _) = feed(other, &["cluster", "sessions"], b"");
     let hex = format!("{:#x}", session.parse::<u64>().unwrap());
     assert!(
@@ -205,13 +156,10 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
         feed(other, &["cluster", "end-session", &hex], b"").0,
         Some(0)
     );
-    assert_eq!(holder.read()["bye"], "expired");
+    assert_eq!(holder.next_json()["bye"], "expired");
     let look = || {
         let resume = json!({"op": "connect", "session": session, "password": opened["password"]});
-        assert_eq!(
-            Client::open(own, "").ask(resume)["error"],
-            "SESSION_EXPIRED"
-        );
+        assert_eq!(Socket::open(own).ask(resume)["error"], "SESSION_EXPIRED");
         observer.ask(json!({"op": "exists", "path": "/lock"}))
     };
     wait_until("the lock is free", look, |reply| {

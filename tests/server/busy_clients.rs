@@ -1,15 +1,12 @@
 //! Finding the client that causes the load: `cluster top`, and what `doctor` reports of it.
 
+use otterkeeper_rig::wire::op::{AUTH, CREATE, GET_CHILDREN, GET_DATA};
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::{Cluster, http, wait_until};
 use serde_json::Value;
 
 use super::degraded::run;
 
-const CREATE: i32 = 1;
-const GET_DATA: i32 = 4;
-const GET_CHILDREN: i32 = 8;
-const AUTH: i32 = 100;
 const TOKEN: &str = "--admin-token=for-this-test";
 
 fn ask(client: &mut Wire, op: i32, body: &Jute, times: usize) {

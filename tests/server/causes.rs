@@ -1,7 +1,6 @@
 //! A refusal names its real cause, on every interface that can carry a message.
 
 use std::fs;
-use std::net::TcpStream;
 
 use otterkeeper_core::base::id::{Index, LogId, NodeId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
@@ -15,9 +14,9 @@ use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_server::storage::files::Dir;
 use otterkeeper_server::storage::snapshots::Snapshots;
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, WAIT_TIMEOUT, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, Socket, WAIT_TIMEOUT, http, otterkeeper, wait_until};
 use serde_json::{Value, json};
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+use tokio_tungstenite::tungstenite::Message;
 
 /// Runs the command line: its exit code, and what it said.
 fn run(cluster: &Cluster, args: &[&str]) -> (Option<i32>, String) {
@@ -39,64 +38,41 @@ fn says(cluster: &Cluster, args: &[&str], code: i32, cause: &str) {
     }
 }
 
-struct Socket(WebSocket<TcpStream>);
+fn session(cluster: &Cluster) -> Socket {
+    Socket::session(&cluster.member(0).http, 30_000)
+}
 
-impl Socket {
-    fn open(cluster: &Cluster) -> Self {
-        Self::open_at(cluster, "/ws")
-    }
-
-    fn open_at(cluster: &Cluster, path: &str) -> Self {
-        let server = &cluster.member(0).http;
-        let stream = TcpStream::connect(server).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        Self(
-            tungstenite::client(format!("ws://{server}{path}"), stream)
-                .unwrap()
-                .0,
-        )
-    }
-
-    fn with_session(cluster: &Cluster) -> Self {
-        let mut socket = Self::open(cluster);
-        let reply = socket.ask(json!({ "op": "connect" }));
-        assert_eq!(reply["ok"]["type"], "connected", "{reply}");
-        socket
-    }
-
-    fn exchange(&mut self, message: Message) -> Message {
-        self.0.send(message).unwrap();
-        let mut frames = core::iter::repeat_with(|| self.0.read().unwrap());
-        frames.find(|frame| !frame.is_ping()).unwrap()
-    }
-
-    fn ask(&mut self, mut request: Value) -> Value {
-        request["id"] = 1.into();
-        let reply = self.exchange(request.to_string().into());
-        serde_json::from_str(reply.to_text().unwrap()).unwrap()
-    }
-
-    #[track_caller]
-    fn is_refused(&mut self, request: Value, error: &str, cause: &str) {
-        let reply = self.ask(request);
-        assert_eq!(reply["error"], error, "{reply}");
-        assert!(reply["message"].to_string().contains(cause), "{reply}");
-    }
+#[track_caller]
+fn assert_refused(socket: &mut Socket, request: Value, error: &str, cause: &str) {
+    let reply = socket.ask(request);
+    assert_eq!(reply["error"], error, "{reply}");
+    assert!(reply["message"].to_string().contains(cause), "{reply}");
 }
 
 #[test]
 fn limits_of_a_session_are_named() {
     let flags = ["--watches-per-connection=2", "--ephemerals-per-session=1"];
     let cluster = Cluster::start_with(1, &flags);
-    let mut socket = Socket::with_session(&cluster);
+    let mut socket = session(&cluster);
     let watch = |path| json!({ "op": "exists", "path": path, "watch": true });
-    socket.is_refused(watch("/a"), "NO_NODE", "no such znode");
-    socket.is_refused(watch("invalid"), "BAD_ARGUMENTS", "not a valid path");
-    socket.is_refused(watch("/b"), "NO_NODE", "no such znode");
-    socket.is_refused(watch("/c"), "QUOTA_EXCEEDED", "--watches-per-connection");
+    assert_refused(&mut socket, watch("/a"), "NO_NODE", "no such znode");
+    assert_refused(
+        &mut socket,
+        watch("invalid"),
+        "BAD_ARGUMENTS",
+        "not a valid path",
+    );
+    assert_refused(&mut socket, watch("/b"), "NO_NODE", "no such znode");
+    assert_refused(
+        &mut socket,
+        watch("/c"),
+        "QUOTA_EXCEEDED",
+        "--watches-per-connection",
+    );
     let ephemeral = |path| json!({ "op": "create", "path": path, "mode": "ephemeral" });
     assert_eq!(socket.ask(ephemeral("/one"))["ok"]["type"], "created");
-    socket.is_refused(
+    assert_refused(
+        &mut socket,
         ephemeral("/two"),
         "QUOTA_EXCEEDED",
         "--ephemerals-per-session",
@@ -115,18 +91,23 @@ fn limits_of_a_session_are_named() {
 #[test]
 fn a_multi_read_that_is_too_long_is_named() {
     let cluster = Cluster::start(1);
-    let mut socket = Socket::with_session(&cluster);
+    let mut socket = session(&cluster);
     let data = json!({ "text": "x".repeat(1_000_000) });
     socket.ask(json!({ "op": "create", "path": "/long", "data": data }));
     let reads = vec![json!({ "op": "get", "path": "/long" }); 68];
     let request = json!({ "op": "multi_read", "ops": reads });
-    socket.is_refused(request, "QUOTA_EXCEEDED", "too long for one reply");
+    assert_refused(
+        &mut socket,
+        request,
+        "QUOTA_EXCEEDED",
+        "too long for one reply",
+    );
 }
 
 #[test]
 fn the_rate_limit_is_named() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1"]);
-    let mut socket = Socket::with_session(&cluster);
+    let mut socket = session(&cluster);
     let read = || socket.ask(json!({ "op": "get", "path": "/" }));
     let reply = wait_until("it is throttled", read, |reply| {
         reply["error"] == "THROTTLED_OP"
@@ -141,7 +122,7 @@ fn the_rate_limit_is_named() {
 fn limits_of_connections_are_named() {
     for limit in ["--connections", "--connections-per-address"] {
         let cluster = Cluster::start_with(1, &[limit, "1"]);
-        let _only = Socket::with_session(&cluster);
+        let _only = session(&cluster);
         says(&cluster, &["get", "/"], 3, &format!("{limit} limit"));
         says(&cluster, &["create", "/a"], 3, &format!("{limit} limit"));
     }
@@ -157,7 +138,7 @@ fn a_full_disk_is_named_and_earlier_clients_get_no_new_frames() {
     says(&cluster, &["create", "/b"], 1, cause);
     says(&cluster, &["create", "/b", "--json"], 1, cause);
 
-    let mut socket = Socket::open(&cluster);
+    let mut socket = Socket::open(&cluster.member(0).http);
     let connect = Request::Connect(Connect {
         session: SessionId(0),
         password: [0; 16],
@@ -191,7 +172,7 @@ fn a_binary_client_can_read_a_bye_before_its_first_frame() {
     wait_until("it has no leader", ready, |reply| {
         matches!(reply, Some((503, _)))
     });
-    let frame = Socket::open_at(&cluster, "/ws?causes").0.read().unwrap();
+    let frame = Socket::open_with(&cluster.member(0).http, "?causes").next_frame();
     let bye = decode_server(&frame.into_data());
     assert!(matches!(bye, Ok(ServerFrame::Bye(_))), "{bye:?}");
 }
@@ -263,7 +244,7 @@ fn a_mirror_says_so_and_serves_reads() {
     );
     let (status, output) = http(&cluster.member(0).http, "PUT", "/api/v1/znodes/a").unwrap();
     assert!(status == 503 && output.contains(cause), "{output}");
-    let bye = Socket::open(&cluster).ask(json!({ "op": "connect" }));
+    let bye = Socket::open(&cluster.member(0).http).ask(json!({ "op": "connect" }));
     assert_eq!(bye["bye"], "leaderless");
     assert!(bye["message"].to_string().contains(cause), "{bye}");
 

@@ -5,6 +5,7 @@ use core::time::Duration;
 use std::net::TcpStream;
 use std::thread::sleep;
 
+use otterkeeper_rig::wire::op::{GET_DATA, SET_DATA};
 use otterkeeper_rig::wire::{Jute, Wire, error_of, is_event};
 use otterkeeper_server::os::open_files;
 use otterkeeper_tests::process::{
@@ -12,9 +13,6 @@ use otterkeeper_tests::process::{
 };
 
 use super::lifecycle::get;
-
-const GET_DATA: i32 = 4;
-const SET_DATA: i32 = 5;
 
 #[test]
 fn each_of_many_watchers_gets_its_event_before_a_later_reply_and_is_disconnected() {

@@ -1,9 +1,8 @@
 //! What a member without a leader does with the clients that it has.
 
+use otterkeeper_rig::wire::op::CREATE;
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::{Cluster, http, metric};
-
-const CREATE: i32 = 1;
 
 /// Two members, of which the first gets the clients. The limits are long, so that a loaded machine
 /// cannot use up a grace period.

@@ -103,9 +103,9 @@ impl Client {
 
     fn connect(server: &str) -> TcpStream {
         let connection = TcpStream::connect(server).unwrap();
-        let mut wire = Wire::over(connection.try_clone().unwrap(), server).unwrap();
-        wire.send(&Jute::hello(0, 600_000).framed());
-        wire.frame().expect("a session");
+        let _ = Wire::over(connection.try_clone().unwrap(), server)
+            .unwrap()
+            .connect(&Jute::hello(0, 600_000));
         connection.set_nonblocking(true).unwrap();
         connection
     }

@@ -1,14 +1,13 @@
 //! The promises to clients that need real sockets, processes or clocks. The swarm checks them under
 //! many more faults.
 
-use otterkeeper_rig::wire::{Jute, Reader, Wire, error_of, is_event};
+use otterkeeper_rig::wire::op::{ADD_WATCH, PING, SET_WATCHES2};
+use otterkeeper_rig::wire::{Jute, Wire, error_of, is_event};
 use otterkeeper_tests::process::{Cluster, http, wait_for_success};
 
 /// A session over ZooKeeper's protocol, without a library's pings and retries.
 struct Session {
     wire: Wire,
-    id: i64,
-    password: Vec<u8>,
     /// The last zxid in a reply. As in the Java client, events do not count.
     zxid: [u8; 8],
     events: usize,
@@ -16,16 +15,11 @@ struct Session {
 
 impl Session {
     fn open(address: &str, earlier: Option<&Self>) -> Self {
-        let mut wire = Wire::open(address).expect("it listens");
-        let (id, password) =
-            earlier.map_or((0, &[0; 16][..]), |session| (session.id, &session.password));
-        wire.send(&Jute::resume(0, 30_000, id, password).framed());
-        let granted = wire.frame().expect("a session");
-        let mut granted = Reader(&granted[8..]);
+        let wire = Wire::open(address).expect("it listens");
+        let (id, password) = &earlier.map_or(&wire, |earlier| &earlier.wire).session;
+        let hello = Jute::resume(0, 30_000, *id, password);
         Self {
-            wire,
-            id: granted.long().expect("an ID"),
-            password: granted.buffer().flatten().expect("a password"),
+            wire: wire.connect(&hello),
             zxid: [0; 8],
             events: 0,
         }
@@ -61,7 +55,7 @@ fn a_removed_member_sends_its_clients_away() {
     let (code, why) = readiness(&cluster, removed);
     assert!(code == 503 && why.contains("was removed"), "{why}");
     let moved = Session::open(&cluster.member(leader).zk, Some(&session));
-    assert_eq!((moved.id, &moved.password), (session.id, &session.password));
+    assert_eq!(moved.wire.session, session.wire.session);
 }
 
 #[test]
@@ -91,9 +85,6 @@ fn a_learner_without_a_leader_sends_its_clients_away() {
 
 #[test]
 fn a_persistent_watch_of_zookeepers_protocol_hears_nothing_twice() {
-    const ADD_WATCH: i32 = 106;
-    const SET_WATCHES: i32 = 105;
-    const PING: i32 = 11;
     let cluster = Cluster::start(1);
     let member = cluster.member(0);
     let change = || wait_for_success(&["set", "/", "new", "--server", &member.http]);
@@ -108,7 +99,7 @@ fn a_persistent_watch_of_zookeepers_protocol_hears_nothing_twice() {
     let mut second = Session::open(&member.zk, Some(&first));
     // No one-shot watches, one persistent watch and no recursive one.
     let watches = [&zxid[..], &[0; 12], &[0, 0, 0, 1], root, &[0; 4]];
-    second.ask(SET_WATCHES, &watches.concat());
+    second.ask(SET_WATCHES2, &watches.concat());
     assert_eq!(second.events, 0);
     change();
     second.ask(PING, &[]);

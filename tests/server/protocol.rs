@@ -1,13 +1,11 @@
 //! The three ports of a real server process: ZooKeeper's bytes, the WebSocket, and the command
 //! line. Other tests check what the operations mean; this one checks what goes over the wire.
 
-use core::time::Duration;
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
 use std::process::Output;
 
-use otterkeeper_tests::process::{Cluster, otterkeeper, word};
-use tokio_tungstenite::tungstenite::{self, Message};
+use otterkeeper_rig::wire;
+use otterkeeper_tests::process::{Cluster, Socket, otterkeeper, word};
+use tokio_tungstenite::tungstenite::Message;
 
 #[test]
 fn zookeepers_bytes() {
@@ -21,7 +19,7 @@ fn zookeepers_bytes() {
 }
 
 /// A connection that sends and shows bytes as hexadecimal digits.
-struct Wire(TcpStream);
+struct Wire(wire::Wire);
 
 /// The connect request without the read-only byte: no session, 30 s.
 const HELLO: &str = "0000002c 00000000 0000000000000000 00007530 0000000000000000 00000010 \
@@ -30,11 +28,7 @@ const ZEROES: &str = "00000000000000000000000000000000";
 
 impl Wire {
     fn open(zk: &str) -> Self {
-        let stream = TcpStream::connect(zk).unwrap();
-        stream
-            .set_read_timeout(Some(Duration::from_secs(20)))
-            .unwrap();
-        Self(stream)
+        Self(wire::Wire::open(zk).unwrap())
     }
 
     /// A connection with a session of its own.
@@ -46,19 +40,12 @@ impl Wire {
     }
 
     fn send(&mut self, hex: &str) {
-        let digits: Vec<u8> = hex.bytes().filter(u8::is_ascii_hexdigit).collect();
-        let byte = |pair: &[u8]| u8::from_str_radix(core::str::from_utf8(pair).unwrap(), 16);
-        let bytes: Vec<u8> = digits.chunks(2).map(|pair| byte(pair).unwrap()).collect();
-        self.0.write_all(&bytes).unwrap();
+        self.0.send(&hex::decode(hex.replace(' ', "")).unwrap());
     }
 
     /// The next frame without its length.
     fn frame(&mut self) -> String {
-        let mut length = [0; 4];
-        self.0.read_exact(&mut length).unwrap();
-        let mut bytes = vec![0; u32::from_be_bytes(length) as usize];
-        self.0.read_exact(&mut bytes).unwrap();
-        hex::encode(&bytes)
+        hex::encode(self.0.frame().unwrap())
     }
 
     /// The next frame with its zxid masked, because the zxid depends on earlier requests.
@@ -74,11 +61,7 @@ impl Wire {
 
     /// Whether the server closes the connection without another frame.
     fn is_closed(&mut self) -> bool {
-        let mut rest = Vec::new();
-        let end = self.0.read_to_end(&mut rest);
-        // Bytes that the server has not read turn the end into a reset.
-        let in_time = end.map_or_else(|error| error.kind() != io::ErrorKind::WouldBlock, |_| true);
-        rest.is_empty() && in_time
+        self.0.frame().is_none()
     }
 }
 
@@ -252,12 +235,8 @@ fn words(zk: &str) {
 #[test]
 fn a_websocket_of_json() {
     let cluster = Cluster::start(1);
-    let url = format!("ws://{}/ws", cluster.member(0).http);
-    let (mut socket, _) = tungstenite::connect(&url).unwrap();
-    let mut ask = |text: &str| {
-        socket.send(Message::text(text)).unwrap();
-        socket.read().unwrap().into_text().unwrap().to_string()
-    };
+    let mut socket = Socket::open(&cluster.member(0).http);
+    let mut ask = |text: &str| socket.exchange(text).to_string();
     let opened = ask(r#"{"id": 1, "op": "connect", "timeout_ms": 10000}"#);
     assert!(
         opened.starts_with(r#"{"id":1,"ok":{"#) && opened.contains("password"),
@@ -278,15 +257,8 @@ fn a_websocket_of_json() {
     let last = ask(r#"{"id": 7, "op": "get", "path": "/none"}"#);
     assert!(last.contains(r#""id":6,"error":"BAD_REQUEST""#), "{last}");
     // Text and binary frames do not mix.
-    socket.send(Message::binary(vec![1, 2, 3])).unwrap();
-    assert!(
-        socket
-            .read()
-            .unwrap()
-            .into_text()
-            .unwrap()
-            .contains("NO_NODE")
-    );
+    let pending = socket.exchange(vec![1, 2, 3]);
+    assert!(pending.to_string().contains("NO_NODE"));
     assert!(!matches!(
         socket.read(),
         Ok(Message::Text(_) | Message::Binary(_))

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use otterkeeper_rig::wire::op::EXISTS;
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::{Cluster, Signal, http, signal, wait_until};
 
-const EXISTS: i32 = 3;
 const THROTTLED_OP: i32 = -127;
 
 struct Server {

@@ -7,16 +7,14 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write as _};
-use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Instant;
 
 use otterkeeper_core::request::Error;
 use otterkeeper_core::wire::json;
-use otterkeeper_tests::process::Cluster;
+use otterkeeper_tests::process::{Cluster, Socket};
 use serde_json::Value;
-use tokio_tungstenite::tungstenite::stream::MaybeTlsStream;
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+use tokio_tungstenite::tungstenite::{self, Message};
 
 /// How long an answer may take.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -75,15 +73,7 @@ fn every_example_of_the_page_is_true() {
 #[test]
 fn requests_may_follow_at_once_and_last_words_arrive() {
     let cluster = Cluster::start(1);
-    let open = || {
-        let url = format!("ws://{}/ws", cluster.member(0).http);
-        let (socket, _) = tungstenite::connect(url).unwrap();
-        let MaybeTlsStream::Plain(stream) = socket.get_ref() else {
-            panic!("there is no TLS here");
-        };
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        socket
-    };
+    let open = || Socket::open(&cluster.member(0).http);
     let say = |socket: &mut Socket, text: &str| socket.send(Message::text(text)).unwrap();
     let connect = r#"{"id": 1, "op": "connect", "timeout_ms": 10000}"#;
     let mut first = open();
@@ -94,7 +84,7 @@ fn requests_may_follow_at_once_and_last_words_arrive() {
             r#"{"id": 2, "op": "create", "path": "/a-", "mode": "persistent_sequential"}"#,
         );
     }
-    let opened: Value = serde_json::from_str(first.read().unwrap().to_text().unwrap()).unwrap();
+    let opened = first.next_json();
     let (session, password) = (&opened["ok"]["session"], &opened["ok"]["password"]);
 
     // The session moves while some requests are in flight, and others are still unread.
@@ -102,15 +92,7 @@ fn requests_may_follow_at_once_and_last_words_arrive() {
     let resume = format!(
         r#"{{"id": 1, "op": "connect", "timeout_ms": 10000, "session": {session}, "password": {password}}}"#
     );
-    say(&mut second, &resume);
-    assert!(
-        second
-            .read()
-            .unwrap()
-            .to_text()
-            .unwrap()
-            .contains("connected")
-    );
+    assert!(second.exchange(resume).to_string().contains("connected"));
     for _ in 0..100 {
         // The server may have ended the connection already.
         let _ = first.send(Message::text(r#"{"id": 3, "op": "sync"}"#));
@@ -127,11 +109,8 @@ fn requests_may_follow_at_once_and_last_words_arrive() {
 
     // The head of a text frame that announces a gigabyte.
     let mut third = open();
-    let MaybeTlsStream::Plain(stream) = third.get_mut() else {
-        panic!("there is no TLS here");
-    };
     let head = [&[0x81, 0xff][..], &(1_u64 << 30).to_be_bytes(), &[0; 8]].concat();
-    stream.write_all(&head).unwrap();
+    third.get_mut().write_all(&head).unwrap();
     assert_eq!(until_the_end(&mut third).1, Some(1009));
 }
 
@@ -225,8 +204,6 @@ fn show(exchange: &Exchange) -> String {
     text
 }
 
-type Socket = WebSocket<MaybeTlsStream<TcpStream>>;
-
 /// An example on a fresh server.
 struct Run {
     cluster: Cluster,
@@ -256,11 +233,8 @@ impl Run {
     fn send(&mut self, (conn, text): &(u32, String)) {
         let http = &self.cluster.member(0).http;
         let socket = self.sockets.entry(*conn).or_insert_with(|| {
-            let (socket, _) = tungstenite::connect(format!("ws://{http}/ws")).unwrap();
-            let MaybeTlsStream::Plain(stream) = socket.get_ref() else {
-                panic!("there is no TLS here");
-            };
-            stream.set_read_timeout(Some(QUIET)).unwrap();
+            let socket = Socket::open(http);
+            socket.get_ref().set_read_timeout(Some(QUIET)).unwrap();
             socket
         });
         let mut text = text.clone();

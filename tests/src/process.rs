@@ -5,6 +5,7 @@ mod cluster;
 mod probe;
 mod programs;
 mod request;
+mod socket;
 
 use core::fmt::Debug;
 use std::time::Instant;
@@ -23,6 +24,7 @@ pub use self::programs::{
     binary, build, feed, otterkeeper, python, python_of, serve_zoo_cfg, wait_for_success,
 };
 pub use self::request::{Reply, Request};
+pub use self::socket::Socket;
 
 /// [`wait_until`] for async code, whose other tasks must keep running.
 pub async fn wait_until_async<T: Debug>(

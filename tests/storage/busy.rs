@@ -7,7 +7,6 @@ use core::cell::OnceCell;
 use core::convert::Infallible;
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::collections::BTreeMap;
-use std::net::TcpStream;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Arc, mpsc};
@@ -19,21 +18,19 @@ use otterkeeper_core::config::NodeConfig;
 use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Boot, Node, Records, SavePart};
 use otterkeeper_core::wire::message::PeerMessage;
-use otterkeeper_rig::wire::{Jute, Wire, error_of};
+use otterkeeper_rig::wire::{Jute, Wire, op};
 use otterkeeper_server::api::http::{self, Site};
 use otterkeeper_server::api::zookeeper;
 use otterkeeper_server::driver::{Clock, DiskStatus, Driver, Storage, Transport};
 use otterkeeper_server::internal::plain_peers;
 use otterkeeper_server::storage::identity::DataDir;
-use otterkeeper_tests::process::{self, metric, temp_folder, wait_until};
+use otterkeeper_tests::process::{self, Socket, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::runtime::LocalRuntime;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
-use tokio_tungstenite::tungstenite::stream::MaybeTlsStream;
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 /// Limits in bytes: uncommitted writes in the leader's log, and writes of its clients that wait.
 const UNCOMMITTED: u64 = 2_000;
@@ -49,15 +46,16 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
         config.uncommitted_bytes = UNCOMMITTED;
         config.pending_bytes = PENDING;
     });
-    let mut many = Zk::open(&server.zk);
-    let mut zk = Zk::open(&server.zk);
-    let mut json = Json::open(&server.http);
-    assert_eq!(zk.create("/zk", 0), OK);
-    assert_eq!(json.create("/json", 0)["error"], Value::Null);
+    let mut many = Wire::session(&server.zk, 30_000);
+    let mut zk = Wire::session(&server.zk, 30_000);
+    let mut json = Socket::session(&server.http, 30_000);
+    send_create(&mut zk, "/zk", 0);
+    assert_eq!(zk.next_error(), OK);
+    assert_eq!(json.ask(create("/json", 0))["error"], Value::Null);
 
     server.disk.held.store(true, Ordering::SeqCst);
     for write in 0..WRITES {
-        many.send_create(&format!("/many-{write}"), DATA);
+        send_create(&mut many, &format!("/many-{write}"), DATA);
     }
     // Requests of one connection are answered in order, and the first of them waits: the others are
     // sent now.
@@ -69,9 +67,9 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
     let held = server.held().uncommitted;
     let limits = UNCOMMITTED / 2..=UNCOMMITTED;
     assert!(limits.contains(&held), "{held} uncommitted");
-    zk.send_create("/zk-0", PENDING as usize);
+    send_create(&mut zk, "/zk-0", PENDING as usize);
     for write in 0..3 {
-        let answer = json.create(&format!("/json-{write}"), PENDING as usize);
+        let answer = json.ask(create(&format!("/json-{write}"), PENDING as usize));
         assert_eq!(answer["error"], "THROTTLED_OP", "{answer}");
     }
     let held = server.held().pending;
@@ -80,19 +78,22 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
 
     server.disk.release();
     for write in 0..WRITES {
-        assert_eq!(many.answer(), OK, "/many-{write}");
+        assert_eq!(many.next_error(), OK, "/many-{write}");
     }
-    assert_eq!(zk.answer(), OK);
+    assert_eq!(zk.next_error(), OK);
     wait_until("no write waits", || server.held(), |held| held.pending == 0);
-    assert_eq!(json.create("/json-0", 2 * DATA)["ok"]["path"], "/json-0");
+    assert_eq!(
+        json.ask(create("/json-0", 2 * DATA))["ok"]["path"],
+        "/json-0"
+    );
 }
 
 #[test]
 fn pipelines_of_both_protocols_share_one_budget() {
     const DEPTH: u64 = 750;
     let server = Server::start(|_| {});
-    let mut clients = [(); 3].map(|()| Zk::open(&server.zk));
-    let mut json = Json::open(&server.http);
+    let mut clients = [(); 3].map(|()| Wire::session(&server.zk, 30_000));
+    let mut json = Socket::session(&server.http, 30_000);
     let admitted = || metric(&server.http, "requests_total").expect("the metric");
     let mut total = admitted();
     let mut expect_admitted = |count| {
@@ -107,23 +108,19 @@ fn pipelines_of_both_protocols_share_one_budget() {
     // The third client gets a third of 2,048, and the fourth a quarter.
     for (client, share) in [DEPTH, DEPTH, 683].into_iter().enumerate() {
         for write in 0..DEPTH {
-            clients[client].send_create(&format!("/{client}-{write}"), 0);
+            send_create(&mut clients[client], &format!("/{client}-{write}"), 0);
         }
         expect_admitted(share);
     }
-    let first = json.id + 1;
     for write in 0..DEPTH {
-        json.send(json!({ "op": "create", "path": format!("/{write}") }));
+        json.request(json!({ "op": "create", "path": format!("/{write}") }));
     }
     expect_admitted(512);
 
     server.disk.release();
     for write in 0..DEPTH {
-        assert_eq!(clients.each_mut().map(Zk::answer), [OK; 3]);
-        assert_eq!(
-            json.answer(first + write)["ok"]["path"],
-            format!("/{write}")
-        );
+        assert_eq!(clients.each_mut().map(Wire::next_error), [OK; 3]);
+        assert_eq!(json.next_json()["ok"]["path"], format!("/{write}"));
     }
 }
 
@@ -300,70 +297,10 @@ impl Transport for Nobody {
 /// The error code of a success.
 const OK: i32 = 0;
 
-/// A client of ZooKeeper's protocol, with a session.
-struct Zk(Wire);
-
-impl Zk {
-    fn open(address: &str) -> Self {
-        Self(Wire::session(address, 30_000))
-    }
-
-    fn send_create(&mut self, path: &str, bytes: usize) {
-        self.0
-            .request(1, 1, &Jute::create(path, &vec![b'x'; bytes], 0).0);
-    }
-
-    /// The error code of the next reply.
-    fn answer(&mut self) -> i32 {
-        error_of(&self.0.frame().expect("an answer")).expect("a header")
-    }
-
-    fn create(&mut self, path: &str, bytes: usize) -> i32 {
-        self.send_create(path, bytes);
-        self.answer()
-    }
+fn send_create(wire: &mut Wire, path: &str, bytes: usize) {
+    wire.request(1, op::CREATE, &Jute::create(path, &vec![b'x'; bytes], 0).0);
 }
 
-/// A JSON client with a session.
-struct Json {
-    socket: WebSocket<MaybeTlsStream<TcpStream>>,
-    id: u64,
-}
-
-impl Json {
-    fn open(address: &str) -> Self {
-        let url = format!("ws://{address}/ws");
-        let (socket, _) = tungstenite::connect(url).expect("it listens");
-        let mut json = Self { socket, id: 0 };
-        let session = json.ask(json!({ "op": "connect", "timeout_ms": 30_000 }));
-        assert!(session["ok"].is_object(), "{session}");
-        json
-    }
-
-    fn ask(&mut self, request: Value) -> Value {
-        self.send(request);
-        self.answer(self.id)
-    }
-
-    fn send(&mut self, mut request: Value) {
-        self.id += 1;
-        request["id"] = self.id.into();
-        let frame = Message::text(request.to_string());
-        self.socket.send(frame).expect("it listens");
-    }
-
-    fn answer(&mut self, id: u64) -> Value {
-        loop {
-            if let Message::Text(text) = self.socket.read().expect("an answer") {
-                let answer: Value = serde_json::from_str(&text).expect("JSON");
-                assert_eq!(answer["id"], id, "{answer}");
-                return answer;
-            }
-        }
-    }
-
-    fn create(&mut self, path: &str, bytes: usize) -> Value {
-        let text = "x".repeat(bytes);
-        self.ask(json!({ "op": "create", "path": path, "data": { "text": text } }))
-    }
+fn create(path: &str, bytes: usize) -> Value {
+    json!({ "op": "create", "path": path, "data": { "text": "x".repeat(bytes) } })
 }

@@ -1,15 +1,10 @@
 //! A list of children is encoded outside a step, in or right after a step if it sets a watch, or on
 //! another thread if it is long. All of them give the same bytes.
 
+use otterkeeper_rig::wire::op::{CREATE, EXISTS, GET_CHILDREN, GET_CHILDREN2, MULTI, SET_ACL};
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::Cluster;
 
-const CREATE: i32 = 1;
-const EXISTS: i32 = 3;
-const SET_ACL: i32 = 7;
-const GET_CHILDREN: i32 = 8;
-const GET_CHILDREN2: i32 = 12;
-const MULTI: i32 = 14;
 const NO_AUTH: i32 = -102;
 
 fn ask(wire: &mut Wire, op: i32, body: &Jute) -> Vec<u8> {

@@ -50,7 +50,6 @@ const OPEN: &[(i32, &str, &str)] = &[(31, "world", "anyone")];
 /// A connection with a session.
 struct Client {
     wire: Wire,
-    session: i64,
 }
 
 impl Client {
@@ -63,14 +62,9 @@ impl Client {
         Self::over(wire, timeout_ms)
     }
 
-    fn over(mut wire: Wire, timeout_ms: i32) -> Self {
-        wire.send(&hello(timeout_ms, 0, &[0; 16]).framed());
-        let frame = wire.frame().expect("a session");
-        let session = frame[8..16].try_into().expect("eight bytes");
-        Self {
-            wire,
-            session: i64::from_be_bytes(session),
-        }
+    fn over(wire: Wire, timeout_ms: i32) -> Self {
+        let wire = wire.connect(&hello(timeout_ms, 0, &[0; 16]));
+        Self { wire }
     }
 
     fn send(&mut self, xid: i32, op: i32, body: &Jute) {
@@ -247,7 +241,7 @@ fn trap_4_reads_at_a_follower_keep_the_session_alive() {
     let stat = watcher.done(op::EXISTS, &quietly("/alive"));
     assert_eq!(
         value(&stat, "ephemeralOwner"),
-        Value::Session(reader.session)
+        Value::Session(reader.wire.session.0)
     );
     // Without pings the session ends.
     drop(reader);

@@ -5,14 +5,13 @@ use std::path::Path;
 
 use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{
-    Cluster, Process, binary, http, serve, wait_for_success, wait_until,
+    Cluster, Process, Socket, binary, http, serve, wait_for_success, wait_until,
 };
 use serde_json::{Value, json};
 
 use super::{
-    Fixture, MIRRORED_0_1_1, ORDINARY_0_1_2, RESTORED_0_1_1, Session,
-    assert_counters_and_quota_continue, assert_restored, assert_writes_continue, import_with_quota,
-    restore,
+    Fixture, MIRRORED_0_1_1, ORDINARY_0_1_2, RESTORED_0_1_1, assert_counters_and_quota_continue,
+    assert_restored, assert_writes_continue, import_with_quota, restore,
 };
 use crate::released::{LEVEL, wait_for_level};
 use crate::security::administrators::assert_locked_down;
@@ -150,7 +149,7 @@ fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
         fixture.assert_served_by(&cluster, 0);
         let mut session = fixture.resume(&cluster.member(0).http);
         let create = json!({ "op": "create", "path": "/new" });
-        assert_eq!(session.ask(&create)["ok"]["path"], "/new");
+        assert_eq!(session.ask(create)["ok"]["path"], "/new");
     }
 }
 
@@ -175,10 +174,10 @@ pub(super) fn assert_mirror_continues(fixture: &Fixture) {
     let server = &cluster.member(0).http;
     let read = wait_for_success(&["get", "/app", "--server", server]);
     assert_eq!(read.stdout.trim_ascii(), b"changed");
-    let mut session = Session::open(server);
-    session.ask(&json!({ "op": "connect", "read_only": true }));
+    let mut session = Socket::open(server);
+    session.ask(json!({ "op": "connect", "read_only": true }));
     let create = json!({ "op": "create", "path": "/new" });
-    assert_eq!(session.ask(&create)["error"], "NOT_READ_ONLY");
+    assert_eq!(session.ask(create)["error"], "NOT_READ_ONLY");
 }
 
 /// ZooKeeper refuses a client that has seen a zxid above its own.

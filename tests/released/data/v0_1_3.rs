@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use otterkeeper_node::config::FEATURE_LEVEL;
 use otterkeeper_tests::process::{
-    Cluster, lock_fixed_ports, otterkeeper, wait_for_success, wait_until,
+    Cluster, Socket, lock_fixed_ports, otterkeeper, wait_for_success, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use super::v0_1_2::{
     assert_mirror_continues, assert_serves_once_complete, assert_swap_continues, mirror,
 };
 use super::{
-    Fixture, Session, assert_counters_and_quota_continue, assert_restored, assert_writes_continue,
+    Fixture, assert_counters_and_quota_continue, assert_restored, assert_writes_continue,
     import_with_quota, restore, text, unpack,
 };
 use crate::released::{LEVEL, wait_for_level};
@@ -98,7 +98,7 @@ fn a_pending_change_completes_and_a_revoked_session_stays_revoked() {
     assert!(!get(&cluster, 0, "/api/v1/members")["pending"].is_null());
     let mut connect: Value = serde_json::from_str(&text("0.1.3/pending/revoked.json")).unwrap();
     connect["op"] = "connect".into();
-    let reply = Session::open(&cluster.member(1).http).ask(&connect);
+    let reply = Socket::open(&cluster.member(1).http).ask(connect);
     assert_eq!(reply["error"], "SESSION_EXPIRED");
 
     let learner = cluster.add(4);

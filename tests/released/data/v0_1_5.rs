@@ -24,8 +24,8 @@ fn a_claim_holds_its_job_and_the_next_worker_deletes_its_receipt() {
     let server = &cluster.member(0).http;
     let mut session = QUEUE.resume(server);
     let mut children = |path: &str| -> Vec<String> {
-        session.ask(&json!({ "op": "sync", "path": path }));
-        let mut reply = session.ask(&json!({ "op": "children", "path": path }));
+        session.ask(json!({ "op": "sync", "path": path }));
+        let mut reply = session.ask(json!({ "op": "children", "path": path }));
         serde_json::from_value(reply["ok"]["names"].take()).unwrap()
     };
     let take = |queue| {

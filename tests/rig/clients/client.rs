@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use mio::Token;
 use otterkeeper_rig::random;
+use otterkeeper_rig::wire::op::{CREATE, GET_DATA, PING, SET_DATA, SET_WATCHES, SET_WATCHES2};
 use otterkeeper_rig::wire::{Jute, Reader};
 
 use crate::connection::Connection;
@@ -16,13 +17,7 @@ use crate::{Context, Task};
 const REQUEST_PAUSE: Duration = Duration::from_millis(10);
 const TIMEOUT_MS: i32 = SESSION_TIMEOUT.as_millis() as i32;
 
-// One request is in flight at a time, so its operation also serves as its xid.
-const CREATE: i32 = 1;
-const GET_DATA: i32 = 4;
-const SET_DATA: i32 = 5;
-const PING: i32 = 11;
-const SET_WATCHES: i32 = 101;
-const SET_WATCHES_2: i32 = 105;
+// One request is in flight at a time, so any other has its operation as its xid.
 const EVENT_XID: i32 = -1;
 const PING_XID: i32 = -2;
 const SET_WATCHES_XID: i32 = -8;
@@ -179,10 +174,7 @@ impl Client {
         // the recursive ones come last.
         let head = Jute::default().long(self.zxid);
         let (operation, body) = if context.options.task == Task::WatchRecursively {
-            (
-                SET_WATCHES_2,
-                head.int(0).int(0).int(0).int(0).texts(&paths),
-            )
+            (SET_WATCHES2, head.int(0).int(0).int(0).int(0).texts(&paths))
         } else {
             (SET_WATCHES, head.texts(&paths).int(0).int(0))
         };

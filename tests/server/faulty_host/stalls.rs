@@ -5,13 +5,10 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::thread::{scope, sleep};
 
+use otterkeeper_rig::wire::op::{CREATE, GET_DATA, SET_DATA};
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
-use otterkeeper_tests::process::{Cluster, wait_until};
-use tokio_tungstenite::tungstenite;
+use otterkeeper_tests::process::{Cluster, Socket, wait_until};
 
-const CREATE: i32 = 1;
-const GET_DATA: i32 = 4;
-const SET_DATA: i32 = 5;
 const EPHEMERAL: i32 = 1;
 const NO_NODE: i32 = -101;
 
@@ -46,13 +43,10 @@ fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
     stalled.send(&Jute::request(1, GET_DATA, &get.0).framed().repeat(200));
 
     let mut sender = TcpStream::connect(&member.zk).unwrap();
-    let mut wire = Wire::over(sender.try_clone().unwrap(), &member.zk).unwrap();
-    wire.send(&Jute::hello(0, 4_000).framed());
-    wire.frame().expect("a session");
-    let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
-    let connect = r#"{"id":1,"op":"connect","timeout_ms":4000}"#;
-    socket.send(connect.into()).unwrap();
-    socket.read().expect("a session");
+    let mut wire = Wire::over(sender.try_clone().unwrap(), &member.zk)
+        .unwrap()
+        .connect(&Jute::hello(0, 4_000));
+    let mut socket = Socket::session(&member.http, 4_000);
 
     std::fs::write(&switch, "hung").unwrap();
     scope(|scope| {

@@ -6,10 +6,10 @@ use std::sync::Mutex;
 use std::thread::scope;
 
 use otterkeeper_rig::wire::{error_of, read_frame};
-use otterkeeper_tests::process::{Request, http, metric};
+use otterkeeper_tests::process::{Request, Socket, http, metric};
+use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
-use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 use super::*;
 
@@ -66,29 +66,8 @@ impl Write for Throttled<'_> {
     }
 }
 
-fn upgrade<S: Read + Write>(stream: S, address: &str) -> WebSocket<S> {
-    let upgraded = tungstenite::client(format!("ws://{address}/ws"), stream);
-    upgraded.map_err(|error| error.to_string()).unwrap().0
-}
-
-fn web_session<S: Read + Write>(stream: S, address: &str) -> WebSocket<S> {
-    let mut socket = upgrade(stream, address);
-    assert!(ask_web(&mut socket, CONNECT).contains("connected"));
-    socket
-}
-
-fn next_text<S: Read + Write>(socket: &mut WebSocket<S>) -> String {
-    loop {
-        match socket.read().unwrap() {
-            Message::Ping(_) => {}
-            other => return other.into_text().unwrap().to_string(),
-        }
-    }
-}
-
-fn ask_web<S: Read + Write>(socket: &mut WebSocket<S>, request: &str) -> String {
-    socket.send(request.into()).unwrap();
-    next_text(socket)
+fn web_session(address: &str) -> Socket {
+    Socket::over(narrow(address), address, "").with_session(40_000)
 }
 
 fn get(xid: i32) -> Vec<u8> {
@@ -130,8 +109,12 @@ fn a_herd_on_a_slow_link_loses_nobody() {
                 assert!(read_frame(&mut stream).unwrap().len() > LARGE);
             });
             scope.spawn(|| {
-                let mut socket = web_session(Throttled(narrow(&member.http), link), &member.http);
-                let reply = ask_web(&mut socket, r#"{"id":2,"op":"get","path":"/a"}"#);
+                let mut socket =
+                    Socket::over(Throttled(narrow(&member.http), link), &member.http, "")
+                        .with_session(40_000);
+                let reply = socket
+                    .exchange(r#"{"id":2,"op":"get","path":"/a"}"#)
+                    .to_string();
                 assert!(reply.len() > LARGE);
             });
         }
@@ -147,7 +130,7 @@ fn a_herd_on_a_slow_link_loses_nobody() {
 fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     let (cluster, mut owner) = start(&[]);
     let member = cluster.member(0);
-    let mut socket = web_session(narrow(&member.http), &member.http);
+    let mut socket = web_session(&member.http);
     let _stalled = stalled_readers(&cluster, 10);
     let waiting = || metric(&member.http, WAITING);
     wait_until("reads wait", waiting, |waiting| {
@@ -168,8 +151,18 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     let xids = [op::PING, op::GET_DATA, op::EXISTS].map(|op| owner.answer(op).xid);
     assert_eq!(xids, [-2, 1, 2]);
     assert_eq!(socket.read().unwrap(), Message::Pong("p".into()));
-    assert!(next_text(&mut socket).starts_with(r#"{"id":2,"ok""#));
-    assert!(next_text(&mut socket).starts_with(r#"{"id":3,"ok""#));
+    assert!(
+        socket
+            .next_frame()
+            .to_string()
+            .starts_with(r#"{"id":2,"ok""#)
+    );
+    assert!(
+        socket
+            .next_frame()
+            .to_string()
+            .starts_with(r#"{"id":3,"ok""#)
+    );
 
     // Stalled readers were disconnected to free memory, but keep their sessions.
     assert!(metric(&member.http, SLOW_READERS) > Some(0));
@@ -219,8 +212,8 @@ fn stalled_requests_are_limited_and_make_room_for_others() {
         stream.write_all(&hello).unwrap();
         read_frame(&stream).unwrap();
         streams.push((stream, &request[..LARGE]));
-        let socket = web_session(narrow(&member.http), &member.http);
-        streams.push((socket.into_inner(), &frame[..]));
+        let socket = web_session(&member.http);
+        streams.push((socket.get_ref().try_clone().unwrap(), &frame[..]));
     }
     for (stream, most) in &mut streams {
         // The server may not read it all, and the kernel then takes what it can.
@@ -235,8 +228,13 @@ fn stalled_requests_are_limited_and_make_room_for_others() {
     assert!(unfinished.unwrap() <= 6 << 20);
 
     owner.done(op::SET_DATA, &set(LARGE));
-    let mut socket = web_session(narrow(&member.http), &member.http);
-    assert!(ask_web(&mut socket, &web_set(LARGE)).contains(r#""ok""#));
+    let mut socket = web_session(&member.http);
+    assert!(
+        socket
+            .exchange(web_set(LARGE))
+            .to_string()
+            .contains(r#""ok""#)
+    );
     assert!(metric(&member.http, STALLED_REQUESTS) > Some(0));
 }
 
@@ -249,7 +247,7 @@ fn requests_above_the_allowance_finish_side_by_side() {
         for _ in 0..2 {
             scope.spawn(|| Client::new(&member.zk).done(op::SET_DATA, &set(HUGE)));
             scope.spawn(|| {
-                let mut socket = web_session(narrow(&member.http), &member.http);
+                let mut socket = web_session(&member.http);
                 let request = web_set(HUGE);
                 let (start, end) = request.split_at(HUGE / 2);
                 for (part, kind) in [(start, Data::Text), (end, Data::Continue)] {
@@ -257,7 +255,7 @@ fn requests_above_the_allowance_finish_side_by_side() {
                     let frame = Frame::message(part.to_owned(), OpCode::Data(kind), is_final);
                     socket.send(Message::Frame(frame)).unwrap();
                 }
-                assert!(next_text(&mut socket).contains(r#""ok""#));
+                assert!(socket.next_frame().to_string().contains(r#""ok""#));
             });
         }
     });
@@ -267,11 +265,11 @@ fn requests_above_the_allowance_finish_side_by_side() {
 fn a_websocket_gets_its_backlog_before_the_answer_to_its_close() {
     let (cluster, _) = start(&[]);
     let address = &cluster.member(0).http;
-    let mut socket = web_session(narrow(address), address);
+    let mut socket = web_session(address);
     let get = r#"{"id":2,"op":"get","path":"/a"}"#;
     socket.write(get.into()).unwrap();
     socket.close(None).unwrap();
-    assert!(next_text(&mut socket).len() > LARGE);
+    assert!(socket.next_frame().to_string().len() > LARGE);
     assert!(matches!(socket.read(), Ok(Message::Close(_))));
 }
 
@@ -298,8 +296,8 @@ fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
     let mut anonymous = Client::new(&member.zk);
     anonymous.wire.send(&131_073_i32.to_be_bytes());
     assert_eq!(anonymous.wire.frame(), None);
-    let stranger = upgrade(narrow(&member.http), &member.http);
-    let anonymous = web_session(narrow(&member.http), &member.http);
+    let stranger = Socket::over(narrow(&member.http), &member.http, "");
+    let anonymous = web_session(&member.http);
     for (mut socket, length, why) in [
         (stranger, 4_097_u64, "before a session is open is 4096"),
         (anonymous, 131_073, "before a login is 131072"),
@@ -327,53 +325,56 @@ fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
     wire.send(&requests.map(|request| request.framed()).concat());
     let replies = [(); 3].map(|()| wire.frame().unwrap());
     assert_eq!(Answer::read(op::CREATE, &replies[2]).error, 0);
-    let mut socket = upgrade(narrow(&member.http), &member.http);
+    let mut socket = Socket::over(narrow(&member.http), &member.http, "");
     let login = r#"{"id":2,"op":"auth","scheme":"digest","data":"a:b"}"#;
     for request in [CONNECT, login, &web_set(LARGE)] {
         socket.write(request.into()).unwrap();
     }
     socket.flush().unwrap();
     for _ in 0..3 {
-        let reply = next_text(&mut socket);
+        let reply = socket.next_frame().to_string();
         assert!(reply.contains(r#""ok""#), "{reply}");
     }
 }
 
 #[test]
 fn a_request_has_a_limited_number_of_parts() {
-    const SET_WATCHES: i32 = 101;
     const TOO_MANY: usize = 131_073;
     let (cluster, mut owner) = start(&[]);
     let member = cluster.member(0);
     let paths = vec![b"/x".to_vec(); TOO_MANY];
     let watches = Jute::default().long(0).texts(&paths).texts(&[]).texts(&[]);
-    owner.send(-8, SET_WATCHES, &watches);
+    owner.send(-8, op::SET_WATCHES, &watches);
     // An event for `/x` would have come first.
     assert_eq!(error_of(&owner.wire.frame().unwrap()), Some(-8));
-    let mut socket = web_session(narrow(&member.http), &member.http);
+    let mut socket = web_session(&member.http);
     let reads = vec![r#"{"op":"get","path":"/x"}"#; TOO_MANY].join(",");
     let request = format!(r#"{{"id":2,"op":"multi_read","ops":[{reads}]}}"#);
-    assert!(ask_web(&mut socket, &request).contains("the limit is 131072"));
+    assert!(
+        socket
+            .exchange(request)
+            .to_string()
+            .contains("the limit is 131072")
+    );
 }
 
 #[test]
 fn one_reply_fits_the_budget_as_it_is_encoded() {
-    const MULTI_READ: i32 = 22;
     let (cluster, mut owner) = start(&[]);
     let member = cluster.member(0);
     owner.done(op::CREATE, &create("/b", Some(&[1; LARGE]), OPEN, 0));
-    let mut socket = web_session(narrow(&member.http), &member.http);
+    let mut socket = web_session(&member.http);
     for (path, count, fits) in [("/a", 5, true), ("/a", 28, false), ("/b", 5, false)] {
         let reads = vec![format!(r#"{{"op":"get","path":"{path}"}}"#); count].join(",");
         let request = format!(r#"{{"id":2,"op":"multi_read","ops":[{reads}]}}"#);
-        let reply = ask_web(&mut socket, &request);
+        let reply = socket.exchange(request).to_string();
         assert_eq!(reply.contains("--memory-bytes"), !fits, "{path} {count}");
     }
     for (count, error) in [(9, 0), (10, -125)] {
         let header = |jute: Jute, kind, is_last| jute.int(kind).bool(is_last).int(-1);
         let read = |jute, _| header(jute, op::GET_DATA, false).text(b"/b").bool(false);
         let reads = (0..count).fold(Jute::default(), read);
-        owner.send(2, MULTI_READ, &header(reads, -1, true));
+        owner.send(2, op::MULTI_READ, &header(reads, -1, true));
         assert_eq!(error_of(&owner.wire.frame().unwrap()), Some(error));
     }
 }

@@ -1,8 +1,8 @@
 //! Clients that ask for more than a server can do at once are slowed down, and nothing else
 //! happens.
 
-use otterkeeper_tests::process::{Signal, http, metric, otterkeeper, signal, word};
-use tokio_tungstenite::tungstenite;
+use otterkeeper_tests::process::{Signal, Socket, http, metric, otterkeeper, signal, word};
+use serde_json::json;
 
 use super::*;
 
@@ -85,13 +85,9 @@ fn a_backlog_is_not_sent_without_a_lease() {
     writer.done(op::CREATE, &create(&path, None, OPEN, 0));
     let mut holder = Client::with_timeout(&member.zk, 4_000);
     holder.done(op::ADD_WATCH, &name.clone().int(0));
-    let (mut browser, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
-    let watch = format!(r#"{{"id":2,"op":"add_watch","path":"{path}"}}"#);
-    for request in [r#"{"id":1,"op":"connect","timeout_ms":4000}"#, &watch] {
-        browser.send(request.into()).unwrap();
-        let reply = browser.read().unwrap().to_string();
-        assert!(!reply.contains("error"), "{reply}");
-    }
+    let mut browser = Socket::session(&member.http, 4_000);
+    let reply = browser.ask(json!({ "op": "add_watch", "path": path }));
+    assert!(reply["error"].is_null(), "{reply}");
     let set = name.buffer(None).int(-1);
     (0..EVENTS).for_each(|_| writer.send(1, op::SET_DATA, &set));
     (0..EVENTS).for_each(|_| assert_eq!(writer.answer(op::SET_DATA).error, 0));
@@ -171,7 +167,7 @@ fn words_and_commands_list_ephemerals_and_watches() {
         client.done(op::CREATE, &create(path, None, OPEN, 1));
         client.done(op::GET_DATA, &watched(path));
     }
-    let id = client.session;
+    let id = client.wire.session.0;
     for (name, text, json) in [
         (
             "dump",
@@ -257,7 +253,7 @@ fn a_slow_reader_on_a_websocket_keeps_its_session() {
     let member = cluster.member(0);
     let data = vec![b'x'; 50_000];
     Client::new(&member.zk).done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
-    let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+    let mut socket = Socket::open(&member.http);
     let connect = r#"{"id":1,"op":"connect","timeout_ms":4000}"#;
     let gets = core::iter::repeat_n(r#"{"id":2,"op":"get","path":"/a"}"#, READS);
     for request in [connect].into_iter().chain(gets) {
@@ -284,13 +280,7 @@ fn stalled_readers_share_one_allowance_and_keep_their_sessions() {
     let large = create("/a", Some(&vec![b'x'; 900_000]), OPEN, 0);
     bystander.done(op::CREATE, &large);
     let mut clients = Vec::from_iter((0..EACH).map(|_| Client::new(&member.zk)));
-    let browser = |_| {
-        let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
-        let connect = r#"{"id":1,"op":"connect","timeout_ms":30000}"#;
-        socket.send(connect.into()).unwrap();
-        socket.read().unwrap();
-        socket
-    };
+    let browser = |_| Socket::session(&member.http, 30_000);
     let mut sockets = Vec::from_iter((0..EACH).map(browser));
     for (client, socket) in clients.iter_mut().zip(&mut sockets) {
         let read = Jute::request(1, op::GET_DATA, &quietly("/a").0).framed();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
+use otterkeeper_rig::wire::op::{CREATE, SET_ACL};
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Member, Process, http, serve_zoo_cfg, temp_folder, wait_until, wait_until_async,
@@ -17,8 +18,6 @@ use crate::zookeeper::foreign::secured;
 
 /// ZooKeeper preallocates its logs.
 const LOG_BYTES: usize = 4_096;
-const CREATE: i32 = 1;
-const SET_ACL: i32 = 7;
 
 pub(super) const fn zxid(epoch: u64, count: u64) -> u64 {
     epoch << 32 | count

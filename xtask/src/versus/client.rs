@@ -5,21 +5,16 @@ use std::io::{BufReader, Write};
 use std::net::TcpStream;
 
 use anyhow::{Context, Result, bail};
+use otterkeeper_rig::wire::op::AUTH;
+pub(super) use otterkeeper_rig::wire::op::{
+    CLOSE, CREATE, EXISTS, GET_DATA, MULTI, PING, SET_DATA,
+};
 use otterkeeper_rig::wire::{Jute, Reader, error_of, is_event, read_frame};
 
 /// The most handshakes in flight.
 pub(super) const ABREAST: usize = 200;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT_MS: u32 = 40_000;
-
-pub(super) const CREATE: i32 = 1;
-pub(super) const EXISTS: i32 = 3;
-pub(super) const GET_DATA: i32 = 4;
-pub(super) const SET_DATA: i32 = 5;
-pub(super) const PING: i32 = 11;
-pub(super) const MULTI: i32 = 14;
-pub(super) const CLOSE: i32 = -11;
-const AUTH: i32 = 100;
 
 /// Flags of a create.
 pub(super) const PERSISTENT: i32 = 0;
