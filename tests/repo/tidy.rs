@@ -17,4 +17,3 @@ mod layers;
 mod portable;
 mod style;
 mod text;
-mod words;

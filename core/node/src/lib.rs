@@ -8,6 +8,7 @@
 //! The modules of `otterkeeper-protocol` are re-exported under the same paths.
 
 #![no_std]
+#![cfg_attr(not(test), deny(clippy::disallowed_types, clippy::float_arithmetic))]
 #![warn(missing_docs)]
 
 extern crate alloc;

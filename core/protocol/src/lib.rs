@@ -2,6 +2,7 @@
 //! without sockets, and the recipes on top of it. Nothing here does I/O or reads a clock.
 
 #![no_std]
+#![cfg_attr(not(test), deny(clippy::disallowed_types, clippy::float_arithmetic))]
 #![warn(missing_docs)]
 
 extern crate alloc;

@@ -4,6 +4,7 @@
 //! The modules of `otterkeeper-node` are re-exported under the same paths.
 
 #![no_std]
+#![cfg_attr(not(test), deny(clippy::disallowed_types, clippy::float_arithmetic))]
 #![warn(missing_docs)]
 
 extern crate alloc;

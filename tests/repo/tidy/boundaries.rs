@@ -2,7 +2,6 @@
 //! deterministic.
 
 use super::imports::{Imports, is_below};
-use super::lexer::tokens;
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
 
@@ -47,21 +46,13 @@ const BOUNDARIES: &[Boundary] = &[
         except: &["wire"],
         why: BYTES,
     },
-];
-
-/// What would make the core depend on its host or on chance.
-const FORBIDDEN_IN_CORE: &[(&str, &str)] = &[
-    (
-        "HashMap",
-        "its order differs from run to run; use BTreeMap or the wrapper in map.rs",
-    ),
-    ("HashSet", "its order differs from run to run; use BTreeSet"),
-    ("Instant", "time comes in by argument"),
-    ("SystemTime", "time comes in by argument"),
-    ("f32", "floats differ between targets; count in integers"),
-    ("f64", "floats differ between targets; count in integers"),
-    ("rand", "randomness comes from rng.rs"),
-    ("std", "the core is no_std; use core or alloc"),
+    // Clippy forbids floats there.
+    Boundary {
+        folder: "core",
+        paths: &["std", "rand"],
+        except: &[],
+        why: "the core has no clock, entropy, I/O or hash map; use `core` and `alloc`",
+    },
 ];
 
 fn boundaries(repository: &Repository) -> Vec<Complaint> {
@@ -94,40 +85,9 @@ fn reaches(path: &str, forbidden: &str) -> bool {
         || glob.is_some_and(|module| is_below(forbidden, module))
 }
 
-fn determinism(repository: &Repository) -> Vec<Complaint> {
-    let mut found = Vec::new();
-    for source in repository.below("core") {
-        // proptest takes its probabilities as floats.
-        let is_test = source.module.contains("::tests::");
-        for token in tokens(&source.product()) {
-            let name = if is_float(token.text) && !is_test {
-                "f64"
-            } else {
-                token.text
-            };
-            if let Some((_, why)) = FORBIDDEN_IN_CORE.iter().find(|(word, _)| *word == name) {
-                let text = format!("`{}` in the core: {why}", token.text);
-                found.push(complaint(&source.path, token.line, &text));
-            }
-        }
-    }
-    found
-}
-
-/// Whether a token is a literal such as `0.5`, `1e9` or `2f32`.
-fn is_float(token: &str) -> bool {
-    let suffix = token.trim_start_matches(|c: char| c.is_ascii_digit() || c == '_');
-    token.starts_with(|c: char| c.is_ascii_digit()) && suffix.starts_with(['.', 'e', 'E', 'f'])
-}
-
 #[test]
-fn simulation_and_encodings_stay_in_their_modules() {
+fn no_boundary_is_crossed() {
     assert_holds(boundaries);
-}
-
-#[test]
-fn the_core_is_deterministic() {
-    assert_holds(determinism);
 }
 
 const CROSSING: Trial = Trial {
@@ -173,28 +133,5 @@ fn a_crossed_boundary_is_caught_however_it_is_spelled() {
     CROSSING.accepts(
         "native/server/src/driver.rs",
         "use otterkeeper_core::simple;",
-    );
-}
-
-#[test]
-fn every_source_of_nondeterminism_is_caught() {
-    let trial = Trial {
-        rule: determinism,
-        beside: &[],
-    };
-    for (word, why) in FORBIDDEN_IN_CORE {
-        trial.catches("core/src/lib.rs", &format!("type T = {word};"), 1, why);
-    }
-    for float in ["0.5", "1e9", "2f32", "2_f64", "0..1.5"] {
-        trial.catches(
-            "core/node/src/raft.rs",
-            &format!("fn f() {{ {float} }}"),
-            1,
-            "floats",
-        );
-    }
-    trial.accepts(
-        "core/node/src/raft.rs",
-        "fn operand() { (0x1f64, 1..2, pair.0.1, 1.max(2), 3usize) }",
     );
 }

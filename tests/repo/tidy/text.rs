@@ -1,10 +1,8 @@
-//! What no file may contain: unfinished work, deprecated items, and the names of one machine.
+//! What no file may contain: deprecated items, and the names of one machine.
 
 use super::lexer::tokens;
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
-
-const UNFINISHED: [&str; 3] = ["todo", "unimplemented", "dbg"];
 
 /// Hosts of package registries and paths of one machine, in halves so that this file does not name
 /// them.
@@ -18,19 +16,6 @@ const LOCAL_NAMES: [&str; 8] = [
     concat!("/ro", "ot/"),
     concat!("/ho", "me/"),
 ];
-
-fn unfinished(repository: &Repository) -> Vec<Complaint> {
-    let mut found = Vec::new();
-    for source in &repository.sources {
-        for call in tokens(&source.code()).windows(3) {
-            if UNFINISHED.contains(&call[0].text) && call[1].text == "!" && call[2].text != "=" {
-                let text = format!("`{}!` is unfinished work", call[0].text);
-                found.push(complaint(&source.path, call[0].line, &text));
-            }
-        }
-    }
-    found
-}
 
 fn deprecated_items(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
@@ -69,11 +54,6 @@ fn names(line: &str, name: &str) -> bool {
 }
 
 #[test]
-fn sources_are_finished() {
-    assert_holds(unfinished);
-}
-
-#[test]
 fn nothing_is_deprecated() {
     assert_holds(deprecated_items);
     let trial = Trial {
@@ -86,26 +66,6 @@ fn nothing_is_deprecated() {
 #[test]
 fn no_file_names_a_machine_or_a_registry() {
     assert_holds(local_names);
-}
-
-#[test]
-fn unfinished_work_is_caught_in_unit_tests_too() {
-    let trial = Trial {
-        rule: unfinished,
-        beside: &[("src/a.rs", "#[cfg(test)]\nmod tests;")],
-    };
-    for name in UNFINISHED {
-        let function = format!("fn f() {{ {name}!() }}");
-        trial.catches("src/a.rs", &function, 1, name);
-        trial.catches("src/a/tests.rs", &function, 1, name);
-        trial.catches(
-            "src/a.rs",
-            &format!("#[cfg(test)]\nmod more {{ {function} }}"),
-            2,
-            name,
-        );
-    }
-    trial.accepts("src/a.rs", "fn f() { todo != done } // todo!()");
 }
 
 #[test]

@@ -38,6 +38,8 @@ mod answer;
 mod explain;
 mod long_reply;
 mod ops;
+// `flatten` makes serde name floats, which no frame has.
+#[allow(clippy::disallowed_types)]
 mod shape;
 
 use answer::{outcome, read_outcome};
