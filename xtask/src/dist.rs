@@ -53,7 +53,7 @@ fn folder() -> PathBuf {
 }
 
 /// The server in the packages that were made last.
-pub(crate) fn program() -> PathBuf {
+pub fn program() -> PathBuf {
     folder().join("root").join(BINARY)
 }
 

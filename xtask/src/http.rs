@@ -31,7 +31,7 @@ pub(crate) fn get(
 }
 
 /// The body of a successful reply to `GET path`.
-pub(crate) fn fetch(address: SocketAddr, path: &str) -> Result<String> {
+pub fn fetch(address: SocketAddr, path: &str) -> Result<String> {
     let reply = get(address, path, &[])?;
     ensure!(reply.status() == StatusCode::OK, "HTTP {}", reply.status());
     Ok(String::from_utf8(reply.into_body())?)

@@ -2,9 +2,10 @@
 //! Everything that needs no root lands below `target/`.
 
 pub(crate) mod browser;
-pub(crate) mod conda;
+pub mod conda;
 pub(crate) mod debian_root;
 pub(crate) mod system;
+pub mod zookeeper;
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
@@ -186,7 +187,7 @@ pub(crate) fn typescript_eslint() -> Result<PathBuf> {
 }
 
 /// A Node that the npm package supports. Debian 12's is too old.
-pub(crate) fn supported_node() -> Result<PathBuf> {
+pub fn supported_node() -> Result<PathBuf> {
     node_from(NODES[0])
 }
 
@@ -341,7 +342,7 @@ fn installed_version(folder: &Path) -> Option<String> {
 }
 
 /// A Python with kazoo.
-pub(crate) fn python_with_kazoo() -> Result<PathBuf> {
+pub fn python_with_kazoo() -> Result<PathBuf> {
     python(
         "kazoo",
         &[KAZOO, PURE_SASL, WEBSOCKETS],

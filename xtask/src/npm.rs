@@ -34,7 +34,7 @@ pub(crate) fn npm(measure: bool, repository: Option<&str>) -> Result<ExitCode> {
 }
 
 /// Builds the package, and returns its tarball.
-pub(crate) fn pack() -> Result<PathBuf> {
+pub fn pack() -> Result<PathBuf> {
     pack_for(None)
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn use_stderr() {
 }
 
 /// Prints a line above the spinners.
-pub(crate) fn say(line: &str) {
+pub fn say(line: &str) {
     SPINNERS.suspend(|| {
         if USES_STDERR.load(Ordering::SeqCst) {
             eprintln!("{line}");

@@ -48,7 +48,7 @@ fn build(what: &str, profile: &str, feature: &str) -> Step {
 }
 
 /// Builds the library that slows or breaks a server's disk.
-pub(crate) fn faulty_disk() -> Result<PathBuf> {
+pub fn faulty_disk() -> Result<PathBuf> {
     let disk = ["build", "--profile", "staging", "-p", "otterkeeper-disk"];
     Step::cargo("build the faulty disk", &disk).run()?;
     Ok(crate::target("staging/libotterkeeper_disk.so"))

@@ -63,7 +63,7 @@ fn default_limit() -> Duration {
 }
 
 /// One command, with a name for the screen.
-pub(crate) struct Step {
+pub struct Step {
     what: String,
     command: Command,
     advice: String,
@@ -76,7 +76,7 @@ pub(crate) struct Step {
 }
 
 /// The status and the output of a step that ran to its end.
-pub(crate) struct Outcome {
+pub struct Outcome {
     pub(crate) status: ExitStatus,
     pub(crate) output: String,
     /// Whether its exit code counts as success.
@@ -91,7 +91,7 @@ pub(crate) struct Outcome {
 
 impl Step {
     /// A step called `what` that runs `program` in the folder of the workspace.
-    pub(crate) fn new(what: &str, program: impl AsRef<OsStr>) -> Self {
+    pub fn new(what: &str, program: impl AsRef<OsStr>) -> Self {
         let mut command = Command::new(program);
         command.current_dir(crate::root());
         Self {
@@ -107,7 +107,7 @@ impl Step {
 
     /// `cargo`, as it was called to run this program. The target folder is always `target`,
     /// whatever the user's own settings name. It has no time limit.
-    pub(crate) fn cargo(what: &str, arguments: &[&str]) -> Self {
+    pub fn cargo(what: &str, arguments: &[&str]) -> Self {
         Self::new(
             what,
             std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()),
@@ -124,7 +124,7 @@ impl Step {
             .env("CARGO_TERM_PROGRESS_WIDTH", "100")
     }
 
-    pub(crate) fn args<S: AsRef<OsStr>>(mut self, arguments: &[S]) -> Self {
+    pub fn args<S: AsRef<OsStr>>(mut self, arguments: &[S]) -> Self {
         self.command.args(arguments);
         self
     }
@@ -143,7 +143,7 @@ impl Step {
     }
 
     /// Runs the command in this folder.
-    pub(crate) fn directory(mut self, folder: &Path) -> Self {
+    pub fn directory(mut self, folder: &Path) -> Self {
         self.command.current_dir(folder);
         self
     }
@@ -154,7 +154,7 @@ impl Step {
     }
 
     /// Adds advice that a failure prints.
-    pub(crate) fn advice(mut self, advice: &str) -> Self {
+    pub fn advice(mut self, advice: &str) -> Self {
         advice.clone_into(&mut self.advice);
         self
     }
@@ -193,13 +193,13 @@ impl Step {
     }
 
     /// Prints nothing unless the step takes long or fails.
-    pub(crate) fn quiet(mut self) -> Self {
+    pub fn quiet(mut self) -> Self {
         self.quiet = true;
         self
     }
 
     /// Runs the command; an unexpected exit code is an error with the reason in it.
-    pub(crate) fn run(self) -> Result<Outcome> {
+    pub fn run(self) -> Result<Outcome> {
         let outcome = self.attempt()?;
         if outcome.is_good {
             Ok(outcome)

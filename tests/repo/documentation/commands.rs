@@ -348,6 +348,14 @@ fn takes(mut program: Command, arguments: &[&str]) -> Result<(), String> {
     }
 }
 
+static XTASK: LazyLock<PathBuf> = LazyLock::new(|| tool("xtask"));
+static VERSUS: LazyLock<PathBuf> = LazyLock::new(|| tool("versus"));
+
+/// The program of a package. `cargo xtask test` has built it, and names it in a variable.
+fn tool(package: &str) -> PathBuf {
+    env::var_os(package.to_uppercase()).map_or_else(|| build(package), PathBuf::from)
+}
+
 /// Whether packages, features, examples, test modules and fuzz targets of a call of cargo exist.
 fn cargo(arguments: &[&str]) -> Result<(), String> {
     let exists = |path: String| {
@@ -358,12 +366,8 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
         }
     };
     match arguments {
-        ["xtask", rest @ ..] => {
-            static XTASK: LazyLock<PathBuf> = LazyLock::new(|| {
-                env::var_os("XTASK").map_or_else(|| build("xtask"), PathBuf::from)
-            });
-            takes(Command::new(&*XTASK), rest)
-        }
+        ["xtask", "versus", rest @ ..] => takes(Command::new(&*VERSUS), rest),
+        ["xtask", rest @ ..] => takes(Command::new(&*XTASK), rest),
         ["install", "--git", _, package, rest @ ..] => {
             cargo(&[&["build", "-p", package], rest].concat())
         }

@@ -35,7 +35,6 @@ pub(crate) fn build_server() -> Result<PathBuf> {
         fs::remove_dir_all(&counts)?;
     }
     let counting = compile("build an instrumented server", "generate", &counts)?;
-    say(".... profile the server");
     versus::exercise(&counting)?;
     Step::new("run simulated clusters", &counting)
         .args(&["sim", "--seeds", SEEDS])

@@ -9,11 +9,11 @@ use anyhow::Result;
 use crate::step::Step;
 
 /// A program, and the package that has it.
-pub(crate) type Tool = (&'static str, &'static str);
+pub type Tool = (&'static str, &'static str);
 
 pub(crate) const ACTIONLINT: Tool = ("actionlint", "actionlint=1.7");
 pub(crate) const CARGO_DENY: Tool = ("cargo-deny", "cargo-deny=0.19");
-pub(crate) const ETCD: Tool = ("etcd", "etcd");
+pub const ETCD: Tool = ("etcd", "etcd");
 pub(crate) const HELM: Tool = ("helm", "kubernetes-helm=4.2");
 pub(crate) const MDBOOK: Tool = ("mdbook", "mdbook=0.5.2");
 pub(crate) const KUBERNETES: [Tool; 4] = [
@@ -24,7 +24,7 @@ pub(crate) const KUBERNETES: [Tool; 4] = [
 ];
 
 /// Finds or installs a program.
-pub(crate) fn program((name, package): Tool) -> Result<PathBuf> {
+pub fn program((name, package): Tool) -> Result<PathBuf> {
     let folder = crate::target("tools").join(name);
     let program = super::find(name).unwrap_or_else(|| folder.join("bin").join(name));
     if !program.is_file() {

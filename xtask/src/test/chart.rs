@@ -6,10 +6,10 @@ use anyhow::Result;
 
 use super::builds::Builds;
 use super::{Report, junit};
-use crate::install::{self, conda};
+use crate::install::{self, conda, zookeeper};
 use crate::screen::say;
+use crate::server;
 use crate::step::Step;
-use crate::{server, versus};
 
 /// Lints and renders the chart, and starts the pods of the plain manifest.
 pub(super) fn render(report: &Report, server: &Path) -> Result<()> {
@@ -28,7 +28,7 @@ pub(super) fn roll_out(report: &Report, builds: &Builds) -> Result<()> {
         &conda::KUBERNETES,
         &server::draft()?,
     )?;
-    let step = step.env("OTTERKEEPER_ZOOKEEPER", versus::zookeeper()?);
+    let step = step.env("OTTERKEEPER_ZOOKEEPER", zookeeper::install()?);
     let step = step.env("OTTERKEEPER_OLD_MANUAL", builds.last_checkout()?);
     run(report, step.env("OTTERKEEPER_RELEASE", release));
     Ok(())

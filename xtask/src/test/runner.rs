@@ -54,10 +54,13 @@ impl Runner {
     pub(crate) fn build(report: &Report) -> Result<Self> {
         let nextest = install::nextest()?;
         let build = |what| {
-            Step::cargo(what, &["build", "--tests", "--bin=otterkeeper"])
-                .args(&WORKSPACE)
-                .args(&WITHOUT_MORE_UNIT)
-                .args(&[PROFILE])
+            Step::cargo(
+                what,
+                &["build", "--tests", "--bin=otterkeeper", "--bin=versus"],
+            )
+            .args(&WORKSPACE)
+            .args(&WITHOUT_MORE_UNIT)
+            .args(&[PROFILE])
         };
         build("compile the tests").run()?;
         let messages = build("list the libraries").args(&["--message-format=json"]);
@@ -106,6 +109,7 @@ impl Runner {
             .nextest(what, "run")
             .args(&["--run-ignored", ignored, "-E", filter])
             .envs(std::env::current_exe().map(|program| ("XTASK", program)))
+            .env("VERSUS", crate::target("fresh/versus"))
             .env("OTTERKEEPER_BIN", &self.server);
         run_with_profile(report, adjust(step), profile);
     }

@@ -8,7 +8,8 @@ use super::builds::{Environment, nemesis_environment};
 use super::filters;
 use super::run::Run;
 use super::runner::Kind;
-use crate::{dist, install, versus};
+use crate::dist;
+use crate::install::{self, zookeeper};
 
 pub(super) fn processes(run: &Run) -> Result<()> {
     run_with(run, &filters::processes(), Vec::new())
@@ -75,10 +76,10 @@ pub(super) fn packages(run: &Run) -> Result<()> {
 /// Sends the same requests to ZooKeeper and to Otterkeeper.
 pub(super) fn against_zookeeper(run: &Run) -> Result<()> {
     let server = release_server(run)?;
-    let others = versus::other_zookeepers()?.into_iter();
+    let others = zookeeper::others()?.into_iter();
     let others = Vec::from_iter(others.map(|(version, path)| format!("{version}={path}")));
     let python = install::python_with_kazoo()?;
-    let zookeeper = versus::zookeeper()?;
+    let zookeeper = zookeeper::install()?;
     run.long_tests(Kind::Processes, filters::ZOOKEEPER, |step| {
         step.env("OTTERKEEPER_BIN", server)
             .env("OTTERKEEPER_PYTHON", python)
@@ -89,9 +90,9 @@ pub(super) fn against_zookeeper(run: &Run) -> Result<()> {
 
 /// Runs the swap tests against a real ZooKeeper. Without Java, the same tests use recordings of it.
 pub(super) fn swap(run: &Run) -> Result<()> {
-    let zookeeper = versus::zookeeper()?;
+    let zookeeper = zookeeper::install()?;
     // The tests look for ZooKeeper 3.4.14 next to the newest version.
-    versus::other_zookeepers()?;
+    zookeeper::others()?;
     run_with(
         run,
         filters::SWAP,

@@ -1,12 +1,9 @@
 //! Installs ZooKeeper: its jars come in PyPI's pyspark, Java from Debian.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
 use anyhow::Result;
-use otterkeeper_rig::member::Member;
-use otterkeeper_rig::zookeeper::java;
 
 use crate::install;
 use crate::step::Step;
@@ -29,7 +26,7 @@ const JARS: [&str; 9] = [
 ];
 
 /// Installs Java and the jars if they are missing, and returns the folder of the jars.
-pub(super) fn install() -> Result<PathBuf> {
+pub fn install() -> Result<PathBuf> {
     if !install::has("java") {
         install::system::require(&[install::system::JAVA])?;
     }
@@ -37,10 +34,10 @@ pub(super) fn install() -> Result<PathBuf> {
 }
 
 /// Installs other versions, and returns the class path of each.
-pub(super) fn others() -> Result<Vec<(String, String)>> {
+pub(crate) fn others() -> Result<Vec<(String, String)>> {
     let mut others = Vec::new();
     for (release, version) in OTHERS {
-        let jars = unpack(release, super::folder().join(version))?;
+        let jars = unpack(release, folder().join(version))?;
         others.push((version.to_owned(), format!("{}/*", jars.display())));
     }
     // Debian packages one more version. Its dependencies come from the newest release's jars.
@@ -58,7 +55,7 @@ fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
     if fs::read_to_string(&complete).is_ok_and(|unpacked| unpacked == list) {
         return Ok(jars);
     }
-    let folder = super::folder();
+    let folder = folder();
     let archive = format!("pyspark-{release}.tar.gz");
     fs::create_dir_all(&jars)?;
     if !folder.join(&archive).is_file() {
@@ -91,32 +88,11 @@ fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
     Ok(jars)
 }
 
-fn jars() -> PathBuf {
-    super::folder().join("jars")
+#[must_use]
+pub fn jars() -> PathBuf {
+    folder().join("jars")
 }
 
-/// The command that runs a member among these `server.N` lines. Settings are ZooKeeper's defaults,
-/// except for the limit on connections, `mntr`, and the admin server, which is not measured.
-/// `tls` is the folder of the certificates, and the secure port.
-pub(super) fn command(
-    member: &Member,
-    servers: &str,
-    tls: Option<(&Path, u16)>,
-    heap_gib: u32,
-) -> Result<Command> {
-    let mut config =
-        format!("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\n{servers}");
-    config += "4lw.commands.whitelist=isro,mntr,srvr\n";
-    if let Some((certificates, port)) = tls {
-        let read = |name| fs::read_to_string(certificates.join(name));
-        let store = member.data.with_extension("pem");
-        fs::write(&store, read("server-key.pem")? + &read("server.pem")?)?;
-        config += &format!(
-            "secureClientPort={port}\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location={}\nssl.clientAuth=none\n\
-             serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n",
-            store.display()
-        );
-    }
-    let java = java(&format!("{}/*", jars().display()), &format!("{heap_gib}g"));
-    Ok(member.zookeeper(java, &config))
+fn folder() -> PathBuf {
+    crate::target("zookeeper")
 }

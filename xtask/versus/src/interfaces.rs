@@ -7,6 +7,8 @@ mod jobs;
 mod stage;
 
 use anyhow::Result;
+use xtask::screen::say;
+use xtask::step::Step;
 
 use self::jobs::Znodes::{Ephemerals, FailedEntries, One, Tree};
 use self::jobs::{burst, get, get_large, put, read, watch, write};
@@ -16,8 +18,6 @@ use self::stage::Stage;
 use super::ensemble::Kind;
 use super::results::{Contestant, conclude};
 use super::{Args, server};
-use crate::screen::say;
-use crate::step::Step;
 
 /// Returns the milliseconds that one operation takes.
 type Job = fn(&Stage<'_>) -> Result<f64>;
@@ -69,7 +69,7 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
             contestant.name = PEER;
         }
     }
-    let load = crate::target("release/client-load");
+    let load = xtask::target("release/client-load");
     for (name, distance, peer, job) in ROWS {
         let name = format!("{name}, {}", distance.name());
         if !args.selects(&name) {

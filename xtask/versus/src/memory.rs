@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
+use xtask::screen::say;
 
 use super::client::{
     ABREAST, CREATE, Client, EXISTS, GET_DATA, MULTI, PERSISTENT, PING, SET_DATA, TIMEOUT, multi,
@@ -17,7 +18,6 @@ use super::client::{
 use super::ensemble::{Ensemble, Kind};
 use super::results::{Contestant, conclude};
 use super::{Args, bench, client, median, ready};
-use crate::screen::say;
 
 const SESSIONS: usize = 10_000;
 /// The number of watches. One connection in a hundred registers them, like a client with many

@@ -10,9 +10,9 @@ use otterkeeper_rig::relay::Cut;
 use super::clients::{Group, Plan, Purpose, Totals};
 use super::journal::Journal;
 use super::outcome::{Lock, Outcome};
-use crate::versus::client::{CREATE, Client, PERSISTENT, create};
-use crate::versus::ensemble::Ensemble;
-use crate::versus::observe::Results;
+use crate::client::{CREATE, Client, PERSISTENT, create};
+use crate::ensemble::Ensemble;
+use crate::observe::Results;
 
 /// The znodes that the light clients watch, that a trouble's clients watch, and that is written.
 pub(super) const IDLE: &str = "/idle";

@@ -33,6 +33,7 @@ use std::time::Instant;
 use std::{fs, panic, thread};
 
 use anyhow::{Result, anyhow, ensure};
+use xtask::screen::say;
 
 use self::clients::Programs;
 use self::journal::Journal;
@@ -43,7 +44,6 @@ use self::troubles::Trouble;
 use super::ensemble::{Ensemble, Setup};
 use super::results::Contestant;
 use super::{Args, Kind, deployed, folder, ready};
-use crate::screen::say;
 
 /// The time between the starts of two troubles in a batch, so that their elections do not overlap.
 const STAGGER: Duration = Duration::from_millis(700);

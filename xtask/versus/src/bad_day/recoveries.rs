@@ -12,8 +12,8 @@ use super::clients::{Programs, Purpose};
 use super::faults;
 use super::outcome::NEVER;
 use super::run::{BRIEF, LIGHT_CLIENTS, POLL, Run, WATCHED};
-use crate::versus::client::{CREATE, Client, EPHEMERAL, PERSISTENT, create};
-use crate::versus::observe::memory;
+use crate::client::{CREATE, Client, EPHEMERAL, PERSISTENT, create};
+use crate::observe::memory;
 
 /// How long a recovery may take: enough for the joiner to copy its tree twice.
 const RECOVERY_LIMIT: Duration = Duration::from_secs(180);

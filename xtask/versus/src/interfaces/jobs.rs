@@ -10,10 +10,10 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 
 use super::connection::Connection;
 use super::stage::Stage;
-use crate::versus::client::{EPHEMERAL, PERSISTENT};
-use crate::versus::median;
-use crate::versus::observe::ms_since;
-use crate::versus::program::Program;
+use crate::client::{EPHEMERAL, PERSISTENT};
+use crate::median;
+use crate::observe::ms_since;
+use crate::program::Program;
 
 const ROOT: &str = "/app";
 const VALUE_BYTES: usize = 100;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{io, thread};
 
-use crate::versus::ensemble::Ensemble;
+use crate::ensemble::Ensemble;
 
 /// How long after a trouble starts `doctor` is run.
 const ASKED_AFTER: Duration = Duration::from_secs(30);

@@ -10,8 +10,8 @@ use otterkeeper_rig::server::word;
 use super::clients::{Programs, Purpose};
 use super::run::{BRIEF, IDLE, LIGHT_CLIENTS, POLL, Run, WATCHED, WRITTEN, retry};
 use super::{faults, recoveries};
-use crate::versus::client::{Client, SET_DATA, set};
-use crate::versus::ensemble::Setup;
+use crate::client::{Client, SET_DATA, set};
+use crate::ensemble::Setup;
 
 /// How long a lasting trouble is observed: ZooKeeper's sync limit and tick, and a session timeout.
 const LASTING: Duration = Duration::from_secs(45);

@@ -10,6 +10,8 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use xtask::http::fetch;
+use xtask::screen::say;
 
 use self::trees::Tree;
 use super::client::{self, CLOSE, CREATE, Client, EPHEMERAL, PERSISTENT, SET_DATA};
@@ -17,8 +19,6 @@ use super::ensemble::{Ensemble, Kind, Setup, certificates};
 use super::observe::{ELECTIONS, LOST, Results, beside_reader, memory};
 use super::results::{Contestant, conclude};
 use super::{Args, folder, number, ready, run_bench};
-use crate::http::fetch;
-use crate::screen::say;
 
 mod trees;
 

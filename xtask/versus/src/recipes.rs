@@ -8,6 +8,7 @@ use std::time::Instant;
 use std::{fs, thread};
 
 use anyhow::{Result, ensure};
+use xtask::screen::say;
 
 use self::program::Library;
 use super::client::{CREATE, Client, create};
@@ -16,7 +17,6 @@ use super::observe::Results;
 use super::program::Program;
 use super::results::{Contestant, conclude};
 use super::{Args, deployed, median, ready, server, warm_up};
-use crate::screen::say;
 
 type Load = fn(&Stage<'_>) -> Result<Results>;
 

@@ -2,8 +2,8 @@
 
 use super::outcome::{Outcome, cell};
 use super::troubles::Trouble;
-use crate::versus::ensemble::Kind;
-use crate::versus::median;
+use crate::ensemble::Kind;
+use crate::median;
 
 /// The results of one system in all rounds; `None` if a row has failed.
 pub(super) struct Column {

@@ -8,9 +8,9 @@ use anyhow::Result;
 use otterkeeper_rig::relay::Relay;
 
 use super::etcd::Etcd;
-use crate::versus::client::{CREATE, Client, create};
-use crate::versus::ensemble::{Ensemble, Kind, Setup};
-use crate::versus::{folder, ready};
+use crate::client::{CREATE, Client, create};
+use crate::ensemble::{Ensemble, Kind, Setup};
+use crate::{folder, ready};
 
 const ROUND_TRIP: Duration = Duration::from_millis(20);
 

@@ -9,10 +9,10 @@ use otterkeeper_rig::member::Member;
 use otterkeeper_rig::relay::Relay;
 use otterkeeper_rig::wait::wait_until;
 use serde_json::Value;
+use xtask::install::conda;
 
 use super::connection::Connection;
-use crate::install::conda;
-use crate::versus::ensemble::{Setup, launch, members};
+use crate::ensemble::{Setup, launch, members};
 
 const PUTS_PER_TRANSACTION: usize = 1_000;
 

@@ -5,12 +5,12 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
+use xtask::install;
+use xtask::step::Step;
 
 use super::journal::Journal;
-use crate::install;
-use crate::step::Step;
-use crate::versus::ensemble::certificates;
-use crate::versus::program::Program;
+use crate::ensemble::certificates;
+use crate::program::Program;
 
 /// What the clients need on this machine.
 pub(super) struct Programs {
@@ -22,10 +22,10 @@ pub(super) struct Programs {
 impl Programs {
     pub(super) fn prepare() -> Result<Self> {
         Step::cargo("build the clients", &["build", "--profile=staging"])
-            .args(&["-p=otterkeeper-rig", "--example=clients"])
+            .args(&["-p=versus", "--example=clients"])
             .run()?;
         Ok(Self {
-            clients: crate::target("staging/examples/clients"),
+            clients: xtask::target("staging/examples/clients"),
             python: install::python_with_kazoo()?,
             certificates: certificates()?,
         })
@@ -42,7 +42,7 @@ impl Programs {
 
     pub(super) fn lock_holder(&self, servers: &str) -> Plan {
         let mut command = Command::new(&self.python);
-        let script = crate::root().join("tests/rig/clients/lock_holder.py");
+        let script = xtask::root().join("xtask/versus/clients/lock_holder.py");
         command.arg(script).arg(servers);
         Plan { command, size: 1 }
     }

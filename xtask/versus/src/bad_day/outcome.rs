@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use crate::versus::observe::Results;
+use crate::observe::Results;
 
 /// What happened to the lock's holder, from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,12 +8,12 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
-use crate::versus::client::{
+use crate::client::{
     CLOSE, CREATE, Client, EPHEMERAL, MULTI, PERSISTENT, SET_DATA, create, multi, set,
 };
-use crate::versus::ensemble::Ensemble;
-use crate::versus::observe::{ELECTIONS, LOST, Results, beside_reader, memory, ms_since};
-use crate::versus::{Args, number, placed, run_bench};
+use crate::ensemble::Ensemble;
+use crate::observe::{ELECTIONS, LOST, Results, beside_reader, memory, ms_since};
+use crate::{Args, number, placed, run_bench};
 
 const LARGE_WRITES: usize = 200;
 const LARGE_BYTES: usize = 900_000;

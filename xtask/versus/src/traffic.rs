@@ -4,12 +4,12 @@
 use std::path::Path;
 
 use anyhow::Result;
+use xtask::screen::say;
 
 use super::ensemble::{Ensemble, Kind, Setup, certificates};
 use super::observe::Results;
 use super::results::{Contestant, conclude};
 use super::{Args, folder, number, ready, run_bench};
-use crate::screen::say;
 
 /// ZooKeeper is warm once this many runs in a row have not beaten its best rate by `RISE`.
 const LEVEL_RUNS: usize = 2;

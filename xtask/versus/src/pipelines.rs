@@ -7,12 +7,12 @@ use std::thread;
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use xtask::screen::say;
 
 use super::ensemble::{Ensemble, Kind};
 use super::observe::{LOST, Results};
 use super::results::{Contestant, conclude};
 use super::{Args, bench, folder, number, placed, ready, run_bench, warm_up};
-use crate::screen::say;
 
 /// Pause between the death of one server and the next.
 const SETTLE: Duration = Duration::from_secs(3);

@@ -7,12 +7,12 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
+use xtask::screen::say;
 
 use self::loads::{GROUPS, Group, Stage};
 use super::ensemble::{Ensemble, Kind, Setup, certificates};
 use super::results::{Contestant, conclude};
 use super::{Args, ready, warm_up};
-use crate::screen::say;
 
 /// Measures these servers, and prints a table. Returns whether Otterkeeper finished every load
 /// without disturbing other clients.
@@ -41,7 +41,7 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
 pub(super) fn setup(args: &Args) -> Result<Setup> {
     Ok(Setup {
         folder: Path::new("/dev/shm").join(format!("otterkeeper-versus-{}", std::process::id())),
-        library: Some(crate::server::faulty_disk()?),
+        library: Some(xtask::server::faulty_disk()?),
         flags: vec![format!("--ephemerals-per-session={}", 100_000 * args.scale)],
         ..Setup::default()
     })

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 
 use anyhow::{Result, ensure};
 
-use crate::versus::client::TIMEOUT;
+use crate::client::TIMEOUT;
 
 pub(super) struct Connection(BufReader<TcpStream>);
 

@@ -14,11 +14,11 @@ use otterkeeper_rig::member::{Member, zk_addresses};
 use otterkeeper_rig::ports::free_ports;
 use otterkeeper_rig::relay::Relay;
 use otterkeeper_rig::server::{self, peer_flags, word};
+use xtask::http::fetch;
+use xtask::step::Step;
 
 use super::links::Links;
 use super::zookeeper;
-use crate::http::fetch;
-use crate::step::Step;
 
 const MEMBERS: usize = 3;
 

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use xtask::step::Step;
+use xtask::{install, npm};
 
-use crate::step::Step;
-use crate::versus::ensemble::Ensemble;
-use crate::versus::program::Program;
-use crate::versus::{folder, zookeeper};
-use crate::{install, npm};
+use crate::ensemble::Ensemble;
+use crate::folder;
+use crate::program::Program;
 
 #[derive(Clone)]
 pub(super) struct Library {
@@ -23,7 +23,7 @@ pub(super) struct Library {
 }
 
 fn source(name: &str) -> PathBuf {
-    crate::root().join("xtask/src/versus/recipes").join(name)
+    xtask::root().join("xtask/versus/src/recipes").join(name)
 }
 
 impl Library {
@@ -42,7 +42,7 @@ impl Library {
         )
         .args(&["-p=otterkeeper-client", "--no-default-features"])
         .run()?;
-        Ok(Self::built(&crate::target("release/examples/load")))
+        Ok(Self::built(&xtask::target("release/examples/load")))
     }
 
     pub(super) fn javascript() -> Result<Self> {
@@ -63,7 +63,7 @@ impl Library {
     }
 
     pub(super) fn curator() -> Result<Self> {
-        let jars = zookeeper()?.join("*");
+        let jars = install::zookeeper::install()?.join("*");
         Ok(Self {
             command: vec!["java".into(), "-cp".into(), jars, source("Load.java")],
             speaks_zookeeper: true,

@@ -7,7 +7,7 @@ use std::{fs, thread};
 
 use anyhow::{Result, anyhow};
 
-use crate::versus::client::{Client, GET_DATA, read};
+use crate::client::{Client, GET_DATA, read};
 
 /// The labels and values of one load's results.
 pub(super) type Results = Vec<(&'static str, f64)>;
