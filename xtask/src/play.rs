@@ -186,7 +186,7 @@ fn run(options: &Options, server: &Path, page: SocketAddr, on_ready: impl FnOnce
         }
     });
     let end = end(&mut cluster);
-    step::reaped(&cluster);
+    step::reaped(step::pid(&cluster));
     if stopped() && !options.check {
         return Ok(());
     }

@@ -32,7 +32,8 @@ pub fn say(line: &str) {
     });
 }
 
-/// The duration and name of every step that has finished.
+/// The CPU time and name of every step that has finished. Steps overlap, so their wall times would
+/// not add up.
 pub(crate) fn finished_steps() -> Vec<(Duration, String)> {
     let finished = FINISHED.lock().unwrap_or_else(PoisonError::into_inner);
     finished.clone()
@@ -97,7 +98,8 @@ impl Progress {
         }
     }
 
-    pub(crate) fn finish(self, success: bool) {
+    /// `cpu` includes the processes that the step has started and waited for.
+    pub(crate) fn finish(self, success: bool, cpu: Duration) {
         let elapsed = self.started.elapsed();
         if let Some(spinner) = &self.spinner {
             spinner.finish_and_clear();
@@ -106,12 +108,13 @@ impl Progress {
         if !success || !self.quiet || INTERVAL < elapsed {
             let word = if success { "ok  " } else { "FAIL" };
             say(&format!(
-                "{word} {} ({:.1} s)",
+                "{word} {} ({:.1} s, CPU {:.1} s)",
                 self.what,
-                elapsed.as_secs_f64()
+                elapsed.as_secs_f64(),
+                cpu.as_secs_f64()
             ));
         }
         let mut finished = FINISHED.lock().unwrap_or_else(PoisonError::into_inner);
-        finished.push((elapsed, self.what));
+        finished.push((cpu, self.what));
     }
 }

@@ -18,6 +18,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use wait4::{ResUse, Wait4};
 
 use crate::screen::Progress;
 
@@ -214,7 +215,7 @@ impl Step {
         ensure!(!stopped(), "stopped before running `{typed}`");
         let log = log_name(&self.what);
         let started = Instant::now();
-        let (mut child, lines) = self
+        let (child, lines) = self
             .spawn()
             .with_context(|| format!("cannot start `{typed}`{}", hint(&self.advice)))?;
         let mut file = File::create(crate::root().join(&log)).context("cannot write a log file")?;
@@ -245,12 +246,13 @@ impl Step {
                 stop(&child, self.signal);
             }
         }
-        let status = child.wait().context("cannot wait for a child process")?;
-        reaped(&child);
+        let group = pid(&child);
+        let ResUse { status, rusage } = child.wait4().context("cannot wait for a child process")?;
+        reaped(group);
         let is_good = status
             .code()
             .is_some_and(|code| self.good_codes.contains(&code));
-        progress.finish(is_good);
+        progress.finish(is_good, rusage.utime + rusage.stime);
         if STOPPED.load(Ordering::SeqCst) {
             bail!("stopped while running `{typed}`");
         }
@@ -397,9 +399,9 @@ fn spawn_at_lowest_priority(command: &mut Command) -> Result<Child> {
     Ok(child)
 }
 
-/// Notes that `child` has been waited for: the system may give its PID to another process.
-pub(crate) fn reaped(child: &Child) {
-    running().retain(|group| *group != pid(child));
+/// Notes that a child has been waited for: the system may give its PID to another process.
+pub(crate) fn reaped(child: Pid) {
+    running().retain(|group| *group != child);
 }
 
 fn running() -> MutexGuard<'static, Vec<Pid>> {

@@ -124,7 +124,7 @@ fn drive(
         .envs(tools);
     let mut child = step::spawn(&mut command)?;
     let status = child.wait().context("cannot wait for a child process")?;
-    step::reaped(&child);
+    step::reaped(step::pid(&child));
     Ok(if status.success() {
         ExitCode::SUCCESS
     } else {

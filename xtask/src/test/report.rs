@@ -159,8 +159,8 @@ impl Report {
     /// Prints the slowest tests and steps, the failures, the command to resume with, and the
     /// totals.
     pub(crate) fn close(self, resume: Option<&str>) -> ExitCode {
-        print_slowest("tests", self.results().durations.clone());
-        print_slowest("steps", finished_steps());
+        print_slowest("slowest tests", self.results().durations.clone());
+        print_slowest("steps with the most CPU time", finished_steps());
         say(&format!("took {} s", self.started.elapsed().as_secs()));
         let failures = self.names(Verdict::Failed);
         for name in &failures {
@@ -235,9 +235,9 @@ fn panics(output: &str) -> String {
     excerpts.flat_map(|line| [line, "\n"]).collect()
 }
 
-fn print_slowest(what: &str, mut durations: Vec<(Duration, String)>) {
+fn print_slowest(title: &str, mut durations: Vec<(Duration, String)>) {
     durations.sort_by(|a, b| b.cmp(a));
-    say(&format!("slowest {what}:"));
+    say(&format!("{title}:"));
     for (took, name) in durations.iter().take(SLOWEST) {
         say(&format!("{:7.1} s  {name}", took.as_secs_f64()));
     }
