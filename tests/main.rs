@@ -1,5 +1,5 @@
-//! The one test binary of the workspace, with a module for each kind of test. The harness is the
-//! library in `src`.
+//! The tests that start servers or read files, with a module for each kind. Their harness is the
+//! library in `src`. The simulations are in the package `sim`.
 
 mod cli;
 mod nemesis;
@@ -7,11 +7,10 @@ mod released;
 mod repo;
 mod security;
 mod server;
-mod sim;
 mod storage;
 mod zookeeper;
 
-use otterkeeper_tests::counting::Counting;
+use otterkeeper_sim_tests::counting::Counting;
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;

@@ -2,7 +2,6 @@
 
 mod backups;
 mod busy;
-mod crash;
 mod device;
 pub(crate) mod lost_log;
 pub(crate) mod memory;

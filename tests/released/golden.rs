@@ -24,7 +24,7 @@ use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
 use otterkeeper_node::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
-use otterkeeper_tests::counting::peak_bytes;
+use otterkeeper_sim_tests::counting::peak_bytes;
 
 use self::samples::{
     client_frames, commands, configuration, entries, identity, messages, meta, once, ops,

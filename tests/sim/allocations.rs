@@ -6,7 +6,7 @@ use otterkeeper_core::base::id::ConnId;
 use otterkeeper_core::node::NodeInput;
 use otterkeeper_core::request::{CreateMode, Op, Request};
 use otterkeeper_node::internal::test_cluster::TestCluster;
-use otterkeeper_tests::counting::allocations;
+use otterkeeper_sim_tests::counting::allocations;
 
 /// Clients of each member, and requests that each has in flight.
 const CLIENTS: u64 = 20;

@@ -2,7 +2,7 @@
 //! allocation than its counted work explains.
 
 use otterkeeper_node::internal::cost_table::Row;
-use otterkeeper_tests::counting::turnover;
+use otterkeeper_sim_tests::counting::turnover;
 
 /// The largest write, and a slice for each other part of a step.
 const MOST_WORK: u64 = 70_000;

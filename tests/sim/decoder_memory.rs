@@ -3,7 +3,7 @@
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Reply, Response, Stat};
 use otterkeeper_core::wire::json;
-use otterkeeper_tests::counting::peak_bytes;
+use otterkeeper_sim_tests::counting::peak_bytes;
 
 #[test]
 fn nothing_is_kept_after_the_first_invalid_part() {

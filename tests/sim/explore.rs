@@ -11,10 +11,10 @@ use std::{fs, thread};
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::play;
 use otterkeeper_core::sim::Sim;
-use otterkeeper_tests::workspace::root;
 
 use self::search::{Bound, Search};
 use super::script::as_shipped;
+use crate::root;
 
 const MARK: &str = "# The search starts here.";
 

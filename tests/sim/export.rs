@@ -121,7 +121,7 @@ fn every_story_can_be_written_as_a_record() {
 
 #[test]
 fn the_exported_test_is_the_one_that_runs_in_this_suite() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("sim/export/exported.rs");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("export/exported.rs");
     let text = as_rust_test(&RunRecord::of(&run()));
     if env::var_os("OTTERKEEPER_REWRITE").is_some() {
         fs::write(&path, &text).expect("it can be written");

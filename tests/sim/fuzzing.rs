@@ -4,8 +4,8 @@
 
 use std::env;
 
-use otterkeeper_tests::counting::peak_bytes;
-use otterkeeper_tests::fuzz;
+use otterkeeper_sim_tests::counting::peak_bytes;
+use otterkeeper_sim_tests::fuzz;
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any};
 use proptest::test_runner::{RngAlgorithm, RngSeed, TestRunner};

@@ -2,7 +2,6 @@
 //! checks must fail before them and hold after them.
 
 use std::fs;
-use std::path::Path;
 
 use otterkeeper_core::scenario::format::{describe, moment};
 use otterkeeper_core::scenario::{self, Lesson, Order, Progress, Step, WAIT_LIMIT};
@@ -23,7 +22,7 @@ fn every_step_of_every_lesson_can_be_done_and_is_noticed() {
 }
 
 fn www() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../www")
+    crate::root().join("www")
 }
 
 fn lessons() -> Vec<Lesson> {

@@ -8,7 +8,7 @@ use otterkeeper_core::request::{
     Acl, Change, CreateMode, Error, Once, Op, Read, ReadKind, Request, Response,
 };
 use otterkeeper_node::internal::test_cluster::TestCluster;
-use otterkeeper_tests::counting::peak_bytes;
+use otterkeeper_sim_tests::counting::peak_bytes;
 
 /// The only member of its cluster, with sessions on the connections from 1 to `clients`.
 fn alone(clients: u64, change: impl FnMut(&mut NodeConfig)) -> TestCluster {

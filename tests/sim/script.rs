@@ -8,7 +8,7 @@ mod rule;
 mod show;
 mod stage;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::{env, fs};
 
 use otterkeeper_core::config::Flaw;
@@ -106,7 +106,7 @@ pub(crate) fn complaints(text: &str, bug: Option<Flaw>) -> Vec<String> {
 
 /// All stories, by name: the path below `scripts/`, without the extension.
 pub(crate) fn scripts() -> Vec<(String, PathBuf)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
+    let root = crate::root().join("tests/scripts");
     let (mut scripts, mut left) = (Vec::new(), vec![root.clone()]);
     while let Some(path) = left.pop() {
         if path.is_dir() {

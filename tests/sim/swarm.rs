@@ -243,5 +243,5 @@ fn print_end(start: Time, last: &[SimEvent]) {
 }
 
 fn reproduce(seed: u64) -> String {
-    format!("OTTERKEEPER_SEED={seed} cargo test -p otterkeeper-tests swarm -- --nocapture")
+    format!("OTTERKEEPER_SEED={seed} cargo test -p otterkeeper-sim-tests swarm -- --nocapture")
 }

@@ -10,7 +10,7 @@ use otterkeeper_core::request::{Acl, CreateMode, Op};
 use otterkeeper_core::wire::Rebuild;
 use otterkeeper_node::service::command::{Applied, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
-use otterkeeper_tests::counting::{live_bytes, turnover};
+use otterkeeper_sim_tests::counting::{live_bytes, turnover};
 
 mod steps;
 

@@ -9,7 +9,6 @@ use otterkeeper_core::sim::digest_of_seed;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_seed};
 use otterkeeper_node::trace::wire::encode_calls;
 use otterkeeper_node::trace::{CallTrace, replay_calls};
-use otterkeeper_tests::process::temp_folder;
 
 const SEEDS: [u64; 8] = [1, 2, 3, 5, 8, 13, 21, 1 << 40];
 const EVENTS: u64 = 5_000;
@@ -22,7 +21,7 @@ const TRACE_EVENTS: u64 = 2_000;
 #[ignore = "needs the core as wasm: cargo xtask test full"]
 fn wasm_and_native_agree() {
     let wasm = env::var("OTTERKEEPER_DIGEST_WASM").expect("OTTERKEEPER_DIGEST_WASM is a wasm file");
-    let folder = temp_folder();
+    let folder = tempfile::tempdir().expect("a temporary folder");
     let mut expected: Vec<u64> = SEEDS.map(|seed| digest_of_seed(seed, EVENTS)).into();
     let mut files = Vec::new();
     for seed in 1..=TRACES {
@@ -35,7 +34,7 @@ fn wasm_and_native_agree() {
         files.push(file);
     }
 
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/digest/run.mjs");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/digest/run.mjs");
     let output = Command::new("node")
         .args([script, &wasm, &EVENTS.to_string()])
         .args(SEEDS.map(|seed| seed.to_string()))

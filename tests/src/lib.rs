@@ -1,7 +1,5 @@
 //! The harness that the tests share.
 
-pub mod counting;
-pub mod fuzz;
 pub mod kdc;
 pub mod process;
 pub mod workspace;

@@ -2,9 +2,9 @@
 
 #![no_main]
 
-use otterkeeper_tests::counting::Counting;
+use otterkeeper_sim_tests::counting::Counting;
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| otterkeeper_tests::fuzz::decode::decode(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| otterkeeper_sim_tests::fuzz::decode::decode(bytes));

@@ -2,4 +2,4 @@
 
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| otterkeeper_tests::fuzz::step::step(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| otterkeeper_sim_tests::fuzz::step::step(bytes));

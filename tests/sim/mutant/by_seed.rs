@@ -19,8 +19,8 @@ use otterkeeper_sim::sim::swarm::internal::{
     Episode, Exhaustion, FaultPhaseKind, Lasting, Part, Workload, simulate_part,
 };
 
-use crate::sim::script;
-use crate::sim::swarm::{run_caught, setting};
+use crate::script;
+use crate::swarm::{run_caught, setting};
 
 /// Seeds after which a bug has survived. A bug should show in at least one seed of 20, so that no
 /// redraw misses it.

@@ -14,9 +14,9 @@
 use std::fs;
 
 use otterkeeper_core::config::Flaw;
-use otterkeeper_tests::workspace::root;
 
 use super::{By, Complaint, as_shipped, scripts, tell};
+use crate::root;
 
 /// A trap: its number, the rule against it, and what tests the rule.
 type Trap = (&'static str, &'static str, Pin);
@@ -38,9 +38,9 @@ const TRAPS: &[Trap] = &[
     ("2.1.3", "the leader counts itself after its own fsync", Story),
     ("2.1.4", "acks name a version of the log", Story),
     ("2.1.5", "term and vote are written before entries", Story),
-    ("2.1.6", "a failed fsync is terminal", Tests(&[("tests/storage/crash.rs", "a_failed_sync_is_terminal")])),
-    ("2.1.7", "replay redoes truncations", Tests(&[("tests/storage/crash.rs", "replay_redoes_truncations")])),
-    ("2.1.8", "a torn tail is not corruption", Tests(&[("tests/storage/crash/torn_tail.rs", "a_torn_tail_is_told_once")])),
+    ("2.1.6", "a failed fsync is terminal", Tests(&[("tests/sim/crash.rs", "a_failed_sync_is_terminal")])),
+    ("2.1.7", "replay redoes truncations", Tests(&[("tests/sim/crash.rs", "replay_redoes_truncations")])),
+    ("2.1.8", "a torn tail is not corruption", Tests(&[("tests/sim/crash/torn_tail.rs", "a_torn_tail_is_told_once")])),
     ("2.2.1", "only entries of the own term are counted", Story),
     ("2.2.2", "a follower commits what the message proved", Story),
     ("2.2.3", "only a real conflict truncates", Story),

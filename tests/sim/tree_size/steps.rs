@@ -15,7 +15,7 @@ use otterkeeper_core::raft::message::{Payload, SnapshotMeta};
 use otterkeeper_core::request::{Op, Request};
 use otterkeeper_node::internal::test_cluster::{START, TestCluster, store_with};
 use otterkeeper_node::service::machine::Machine;
-use otterkeeper_tests::counting::turnover;
+use otterkeeper_sim_tests::counting::turnover;
 
 use super::{DATA, MEMBERS, PART_BYTES, SERVICES, SLICE_BYTES, Service, ZNODES, path};
 

@@ -6,21 +6,22 @@ pub(super) const CORE_UNIT: &str = "package(/^otterkeeper-(protocol|node)$/)";
 /// The packages that only the step `more-unit` compiles the tests of.
 pub(super) const MORE_UNIT: &str = "package(/^otterkeeper-(sim|web|web-model)$/)";
 
-const SIMULATIONS: &str = "test(/^sim::/)";
-pub(super) const SWARM: &str = "test(/^sim::swarm::/)";
-pub(super) const LIFECYCLES: &str = "test(/^sim::lifecycle::/)";
-pub(super) const STRESS: &str = "test(/^sim::(cost|fuzzing|linear|tree_size)::/)";
-pub(super) const PLANTED: &str = "test(/^sim::mutant::by_seed::/)";
-pub(super) const SEARCH: &str = "test(/^sim::explore::/)";
-pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
+const SIMULATIONS: &str = "package(otterkeeper-sim-tests)";
+pub(super) const SWARM: &str = "(package(otterkeeper-sim-tests) & test(/^swarm::/))";
+pub(super) const LIFECYCLES: &str = "(package(otterkeeper-sim-tests) & test(/^lifecycle::/))";
+pub(super) const STRESS: &str =
+    "(package(otterkeeper-sim-tests) & test(/^(cost|fuzzing|linear|tree_size)::/))";
+pub(super) const PLANTED: &str = "(package(otterkeeper-sim-tests) & test(/^mutant::by_seed::/))";
+pub(super) const SEARCH: &str = "(package(otterkeeper-sim-tests) & test(/^explore::/))";
+pub(super) const DEEP_SEARCH: &str = "package(otterkeeper-sim-tests) & test(/^explore::.*deeper/)";
 
 /// The modules that start servers, unless they need real ZooKeeper or the last manual.
-const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
-    released::(golden|programs|runs|traces|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
+const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(repo::tidy|\
+    released::(golden|programs|runs|traces|upgrade)|storage::busy|zookeeper::(debian|java))::/))";
 
 /// The tests of the documentation follow the last release's manual if they are given one.
 pub(super) const PROGRAMS: &str =
-    "test(/^(released::programs|repo::documentation::(commands|runbooks))::/) - test(/afresh/)";
+    "test(/^(released::programs|repo::documentation::(commands|runbooks))::/)";
 pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
 pub(super) const ROLLOUT: &str = "test(/^released::rolling::/)";
 pub(super) const PACKAGES: &str = "test(/^server::packages::/)";
@@ -38,10 +39,9 @@ pub(super) const MORE_PROCESSES: &str = "test(/^(\
     zookeeper::(growing|migration|swap))::/)";
 
 /// Tests that need more than a debug server and kazoo.
-pub(super) const INTEGRATIONS: &str = "(package(otterkeeper-tests) & test(/^(\
+pub(super) const INTEGRATIONS: &str = "(test(=wasm::wasm_and_native_agree) | package(otterkeeper-tests) & test(/^(\
     security::kerberos|\
     server::(faulty_host|monitoring|slow_members)|\
-    sim::wasm|\
     zookeeper::(clickhouse::chdb|deployments))::/))";
 
 pub(super) fn unit() -> String {

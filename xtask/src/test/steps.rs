@@ -230,7 +230,7 @@ pub(super) const STEPS: &[TestStep] = &[
     },
     TestStep {
         name: "scripts",
-        about: "scripts with their planted bugs, lessons and recipes",
+        about: "scripts with their planted bugs, lessons, recipes, and crashes of the log",
         lane: Simulator,
         needs: &[],
         builds: &[Tests],

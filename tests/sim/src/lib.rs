@@ -1,0 +1,4 @@
+//! What the simulations share with the fuzz targets.
+
+pub mod counting;
+pub mod fuzz;
