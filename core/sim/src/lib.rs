@@ -6,6 +6,8 @@
 #![no_std]
 #![cfg_attr(not(test), deny(clippy::disallowed_types, clippy::float_arithmetic))]
 #![warn(missing_docs)]
+// Much of the simulator has only random runs as its callers.
+#![cfg_attr(not(feature = "swarm"), allow(dead_code, unused_imports))]
 
 extern crate alloc;
 

@@ -12,6 +12,7 @@
 //! | `search`, `shrink`, `case` | find a run, and make it short |
 //! | `export` | writes a run for other programs |
 
+#[cfg(any(feature = "swarm", test))]
 mod case;
 pub mod export;
 pub mod format;
@@ -28,6 +29,7 @@ mod shrink;
 mod trial;
 pub mod write;
 
+#[cfg(any(feature = "swarm", test))]
 pub use self::case::FailingRun;
 pub use self::goal::Goal;
 pub use self::lesson::{Lesson, Order, Progress, Scene, Step};

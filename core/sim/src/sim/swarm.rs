@@ -4,24 +4,37 @@
 //! `fault_phase`, such as a fault that is never repaired. Most then continue with other `worlds`.
 //! `reached` counts the situations that came up.
 
+#[cfg(any(feature = "swarm", test))]
 mod api;
+#[cfg(any(feature = "swarm", test))]
 mod arrivals;
+#[cfg(any(feature = "swarm", test))]
 mod exhaustion;
+#[cfg(any(feature = "swarm", test))]
 mod fault_phase;
 #[cfg(test)]
 mod fault_tables;
 mod heal;
+#[cfg(any(feature = "swarm", test))]
 #[doc(hidden)]
 pub mod internal;
+#[cfg(any(feature = "swarm", test))]
 mod lifecycle;
+#[cfg(any(feature = "swarm", test))]
 mod load;
+#[cfg(any(feature = "swarm", test))]
 mod phase;
 mod plan;
+#[cfg(any(feature = "swarm", test))]
 mod priorities;
 mod reached;
+#[cfg(any(feature = "swarm", test))]
 mod refusals;
+#[cfg(any(feature = "swarm", test))]
 mod slow_disks;
+#[cfg(any(feature = "swarm", test))]
 mod targeted_faults;
+#[cfg(any(feature = "swarm", test))]
 mod worlds;
 
 use alloc::collections::BTreeSet;
@@ -30,16 +43,20 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use self::heal::{LIVENESS, recover};
+#[cfg(any(feature = "swarm", test))]
 pub use self::lifecycle::{LifecycleOutcome, simulate_lifecycle};
 pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
 
 use otterkeeper_node::internal::InputKinds;
 
+#[cfg(any(feature = "swarm", test))]
 use self::fault_phase::{FaultPhase, FaultPhaseKind};
 use self::heal::heal;
+#[cfg(any(feature = "swarm", test))]
 use self::phase::SeedRun;
 use self::reached::count;
+#[cfg(any(feature = "swarm", test))]
 use self::targeted_faults::TargetedFaults;
 use super::hash::mix;
 use super::{ClientId, HardPaths, Sim, SimAction, SimEvent};
@@ -160,6 +177,7 @@ struct Gathered {
 }
 
 /// Runs a seed.
+#[cfg(any(feature = "swarm", test))]
 #[must_use]
 pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
     let (config, mut plan) = plan_seed(seed, options);
