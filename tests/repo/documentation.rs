@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use otterkeeper_core::sim::Property;
 use otterkeeper_tests::workspace::{Workspace, root};
 
-use self::markdown::Page;
+use self::markdown::{Block, Page};
 use crate::zookeeper::java::against::compare::DIFFERENCES;
 
 /// The top folders with sources: those that hold packages, and the page's static files.
@@ -278,6 +278,18 @@ fn resolve(page: &Page, folder: &Path, link: &str) -> Result<(), &'static str> {
 /// The checkout whose commands and runbooks are followed: this one, or the last release's.
 fn manual() -> PathBuf {
     std::env::var_os("OTTERKEEPER_OLD_MANUAL").map_or_else(|| root().into(), PathBuf::from)
+}
+
+/// Whether this is a page of the last release, whose selected blocks today's page still has. They
+/// have then been run already.
+fn is_unchanged(page: &Page, is_selected: impl Fn(&Block) -> bool) -> bool {
+    let name = page
+        .path
+        .strip_prefix(manual())
+        .expect("it is a page of the manual");
+    let selected = |page: &Page| Vec::from_iter(page.blocks().into_iter().filter(&is_selected));
+    manual() != root()
+        && Page::read(&root().join(name)).is_some_and(|today| selected(&today) == selected(page))
 }
 
 /// All pages of the documentation.

@@ -15,12 +15,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
-use otterkeeper_tests::process::{Cluster, binary, build, otterkeeper, readdress, temp_folder};
+use otterkeeper_tests::process::{
+    Cluster, binary, build, otterkeeper, readdress, skip, temp_folder,
+};
 use otterkeeper_tests::workspace::{Workspace, root};
 use tempfile::TempDir;
 
 use super::markdown::Block;
-use super::pages;
+use super::{is_unchanged, pages};
 
 /// Ends the comment before a block of a runbook, which has a test of its own.
 const RUNBOOK: &str = ".rs follows it";
@@ -58,12 +60,12 @@ fn blocks_run() {
     for page in pages() {
         let runs = |block: &Block| block.not_run.is_none() && program(block).is_some();
         let blocks: Vec<Block> = page.blocks().into_iter().filter(runs).collect();
-        if blocks.is_empty() {
+        count += blocks.len();
+        if blocks.is_empty() || is_unchanged(&page, runs) {
             continue;
         }
         let reader = Reader::new();
         for block in blocks {
-            count += 1;
             if let Err(why) = reader.run(&block) {
                 wrong.push(format!(
                     "{}:{}\n{}\n{why}",
@@ -143,6 +145,9 @@ asyncio.run(main())";
         .into_iter()
         .find(|page| page.name().ends_with("websocket.md"))
         .expect("it exists");
+    if is_unchanged(&page, |block| program(block).is_some()) {
+        return skip("today's manual has the same samples");
+    }
     for (language, main, probe) in [
         ("python", "async def main", PYTHON),
         ("js", "ws.onopen", JAVASCRIPT),

@@ -26,6 +26,14 @@ pub(crate) struct Block {
     pub(crate) not_run: Option<String>,
 }
 
+/// Blocks are equal wherever they are on their pages.
+impl PartialEq for Block {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.language, &self.text, &self.not_run)
+            == (&other.language, &other.text, &other.not_run)
+    }
+}
+
 impl Page {
     pub(crate) fn read(path: &Path) -> Option<Self> {
         let is_page = path.extension().is_some_and(|extension| extension == "md");

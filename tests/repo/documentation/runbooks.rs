@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use self::clients::Clients;
-use self::machines::{Machines, runbook, runbooks};
+use self::machines::{Machines, runbook, runbooks, skip_if_unchanged};
 
 /// The sections that the tests below follow.
 const FOLLOWED: [&str; 15] = [
@@ -32,8 +32,8 @@ const FOLLOWED: [&str; 15] = [
 #[test]
 fn every_runbook_is_followed() {
     let sections: BTreeSet<String> = runbooks().map(|block| block.section).collect();
-    // The last release's manual has fewer sections. A test fails if the section that it follows is
-    // missing.
+    // The last release's manual may have fewer sections. A test fails if the section that it
+    // follows is missing.
     assert!(
         sections.is_subset(&FOLLOWED.map(str::to_owned).into()),
         "{sections:?}"
@@ -41,7 +41,7 @@ fn every_runbook_is_followed() {
     let source = include_str!("runbooks.rs");
     for section in FOLLOWED {
         assert!(
-            2 <= source.matches(&format!("\"{section}\"")).count(),
+            3 <= source.matches(&format!("\"{section}\"")).count(),
             "{section}"
         );
     }
@@ -66,28 +66,43 @@ fn unnoticed(
 
 #[test]
 fn a_member_is_added() {
+    if skip_if_unchanged(&["add-a-member"]) {
+        return;
+    }
     let (_, output) = unnoticed(|_| {}, "add-a-member", &[1, 2, 3, 4]);
     assert_eq!(output, "member 4 is a voter\n");
 }
 
 #[test]
 fn a_learner_is_added_and_promoted() {
+    if skip_if_unchanged(&["add-a-learner"]) {
+        return;
+    }
     let (_, output) = unnoticed(|_| {}, "add-a-learner", &[1, 2, 3, 4]);
     assert_eq!(output, "member 4 is a learner\nmember 4 is a voter\n");
 }
 
 #[test]
 fn a_member_is_added_by_reconfig() {
+    if skip_if_unchanged(&["with-zookeepers-reconfig"]) {
+        return;
+    }
     unnoticed(|_| {}, "with-zookeepers-reconfig", &[1, 2, 3, 4]);
 }
 
 #[test]
 fn a_member_is_removed() {
+    if skip_if_unchanged(&["remove-a-member"]) {
+        return;
+    }
     unnoticed(|_| {}, "remove-a-member", &[2, 3]);
 }
 
 #[test]
 fn a_member_moves() {
+    if skip_if_unchanged(&["move-a-member"]) {
+        return;
+    }
     let (machines, _) = unnoticed(|_| {}, "move-a-member", &[1, 2, 3]);
     machines
         .operator
@@ -96,6 +111,9 @@ fn a_member_moves() {
 
 #[test]
 fn a_lost_disk_is_replaced() {
+    if skip_if_unchanged(&["replace-a-lost-disk"]) {
+        return;
+    }
     let (mut machines, _) = unnoticed(
         |machines| machines.operator.lose(3),
         "replace-a-lost-disk",
@@ -110,11 +128,17 @@ fn a_lost_disk_is_replaced() {
 
 #[test]
 fn a_damaged_directory_is_replaced() {
+    if skip_if_unchanged(&["replace-a-damaged-directory"]) {
+        return;
+    }
     unnoticed(|_| {}, "replace-a-damaged-directory", &[1, 2, 3]);
 }
 
 #[test]
 fn the_writes_of_a_halted_member_are_saved() {
+    if skip_if_unchanged(&["save-the-writes-of-a-halted-member"]) {
+        return;
+    }
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
     // The member has a write that the cluster no longer shows.
@@ -136,6 +160,9 @@ fn the_writes_of_a_halted_member_are_saved() {
 
 #[test]
 fn a_backup_is_restored() {
+    if skip_if_unchanged(&["back-up", "restore-a-backup"]) {
+        return;
+    }
     let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     let saved = clients.acknowledged();
@@ -157,6 +184,9 @@ fn a_backup_is_restored() {
 
 #[test]
 fn restoring_on_every_machine_ends_in_one_cluster() {
+    if skip_if_unchanged(&["back-up", "restore-a-backup", "never-two-clusters"]) {
+        return;
+    }
     let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     machines.follow("back-up");
@@ -192,6 +222,9 @@ fn restoring_on_every_machine_ends_in_one_cluster() {
 
 #[test]
 fn a_lost_majority_is_recovered() {
+    if skip_if_unchanged(&["recover-from-one-member"]) {
+        return;
+    }
     let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     let saved = clients.acknowledged();
@@ -216,6 +249,9 @@ fn a_lost_majority_is_recovered() {
 
 #[test]
 fn a_member_without_a_leader_is_read() {
+    if skip_if_unchanged(&["read-without-a-leader"]) {
+        return;
+    }
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
     machines
@@ -234,6 +270,9 @@ fn a_member_without_a_leader_is_read() {
 
 #[test]
 fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
+    if skip_if_unchanged(&["salvage-a-damaged-directory"]) {
+        return;
+    }
     let mut machines = Machines::start_with_short_sessions();
     machines
         .operator
@@ -252,10 +291,7 @@ fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
     machines
         .operator
         .wait_for_output("otterkeeper get /kept", "precious");
-    // The last release's runbook imports the znodes into an empty cluster.
-    if runbook("salvage-a-damaged-directory")[0].contains("--backup") {
-        assert!(token(&mut machines) > before);
-    }
+    assert!(token(&mut machines) > before);
 }
 
 fn token(machines: &mut Machines) -> u64 {
@@ -265,6 +301,9 @@ fn token(machines: &mut Machines) -> u64 {
 
 #[test]
 fn a_cluster_begins_afresh_only_on_purpose() {
+    if skip_if_unchanged(&["begin-afresh"]) {
+        return;
+    }
     let mut machines = Machines::start();
     machines.operator.type_in("otterkeeper create /old");
     (1..=3).for_each(|id| machines.operator.lose(id));

@@ -4,11 +4,11 @@ use std::path::Path;
 
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::free_address;
+use otterkeeper_tests::process::{free_address, skip};
 
-use super::super::manual;
 use super::super::markdown::{Block, Page};
 use super::super::operator::{DESK, Operator, SETTINGS};
+use super::super::{is_unchanged, manual};
 use crate::released::programs::upgraded;
 
 /// The fourth machine is not in the peer list. The last address is a spare.
@@ -19,13 +19,26 @@ pub(super) struct Machines {
     pub(super) credentials: Credentials,
 }
 
+fn pages() -> [Page; 2] {
+    ["docs/members.md", "docs/recovery.md"]
+        .map(|name| Page::read(&manual().join(name)).expect("the page exists"))
+}
+
 /// The shell blocks of both pages.
 pub(super) fn runbooks() -> impl Iterator<Item = Block> {
-    let page = |name| Page::read(&manual().join(name)).expect("the page exists");
-    let blocks = ["docs/members.md", "docs/recovery.md"]
-        .into_iter()
-        .flat_map(move |name| page(name).blocks());
+    let blocks = pages().into_iter().flat_map(|page| page.blocks());
     blocks.filter(|block| block.language == "sh")
+}
+
+/// Skips a test of the last release's manual if today's has the same commands in these sections,
+/// and returns whether it did.
+pub(super) fn skip_if_unchanged(sections: &[&str]) -> bool {
+    let is_followed = |block: &Block| sections.contains(&&*block.section);
+    let is_skipped = pages().iter().all(|page| is_unchanged(page, is_followed));
+    if is_skipped {
+        skip("today's manual has the same runbook");
+    }
+    is_skipped
 }
 
 /// The shell blocks of one section.
