@@ -5,6 +5,7 @@ mod v0_1_3;
 mod v0_1_4;
 mod v0_1_5;
 mod v0_1_6;
+mod v0_2_0;
 
 use core::ops::Range;
 use std::net::TcpListener;
@@ -216,6 +217,7 @@ fn data_directories_are_read_by_the_library() {
         v0_1_3::ORDINARY,
         v0_1_4::ORDINARY,
         v0_1_6::ORDINARY,
+        v0_2_0::ORDINARY,
     ] {
         read_by_the_library(&fixture);
     }

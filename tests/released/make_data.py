@@ -10,6 +10,7 @@ LD_PRELOAD must name the library of `otterkeeper-disk`, whose slow syncs let a m
 
 import base64
 import getpass
+import http.client
 import json
 import multiprocessing
 import os
@@ -453,6 +454,42 @@ def queue(cluster: Cluster, out: Path) -> None:
     cluster.keep(cluster.session(), [1, 2, 3], out / "queue")
 
 
+def marked(cluster: Cluster, out: Path) -> None:
+    """Both the snapshot and the log have HTTP writes and silent sessions. The members have settings files."""
+
+    def put(value: str, **headers: str) -> http.client.HTTPResponse:
+        connection = http.client.HTTPConnection(cluster.http(2))
+        connection.request("PUT", "/api/v1/znodes/http", value, headers)
+        return connection.getresponse()
+
+    def mark_sessions(leader: int) -> None:
+        """A new leader marks the sessions that it has not heard from."""
+        cluster.run("cluster", "transfer", str(leader))
+        time.sleep(3)
+
+    for member in (1, 2, 3):
+        (cluster.data / f"{member}.toml").write_text("compact-entries = 60\nkeep-entries = 5\n")
+        cluster.start(member, *cluster.peers(), f"--config={member}.toml")
+    time.sleep(5)
+    mark_sessions(1)
+    cluster.session().do("create", path="/silent", mode="ephemeral")
+    cluster.credentials = {}
+    session = cluster.session()
+    # More replies than a session kept below level 6.
+    for number in range(1, 41):
+        session.do("create", path="/reply-", mode="persistent_sequential", number=number)
+    session.stream.close()
+    mark_sessions(2)
+    for number in range(20):
+        tag = put(str(number)).headers["ETag"]
+    time.sleep(2)
+
+    assert [put(value, **{"If-Match": tag}).status for value in ("current", "stale")] == [200, 412]
+    session = cluster.session()
+    mark_sessions(3)
+    cluster.keep(session, [1, 2, 3], out / "marked", *(file.name for file in cluster.data.glob("*.toml*")))
+
+
 def service(cluster: Cluster, out: Path, classpath: str) -> None:
     """Like `saved`, for the packaged service. The cluster's folder stands for the machine's root."""
     deploy, settings = Path(__file__).parent / "../../deploy", "etc/otterkeeper/otterkeeper.toml"
@@ -575,6 +612,7 @@ def main() -> None:
         "copied": lambda it: copied(it, out),
         "saved": lambda it: saved(it, out, classpath),
         "queue": lambda it: queue(it, out),
+        "marked": lambda cluster: marked(cluster, out),
         "service": lambda it: service(it, out, classpath),
     }
     with tempfile.TemporaryDirectory() as folder:

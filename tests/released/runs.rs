@@ -23,7 +23,7 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 7] = [
+const CORES: [(&str, &str); 8] = [
     ("0.1.0", "cde7dfecbe70"),
     ("0.1.1", "60a7f314a34a"),
     ("0.1.2", "3d8e988dfaf4"),
@@ -31,6 +31,7 @@ const CORES: [(&str, &str); 7] = [
     ("0.1.4", "fc09618019f2"),
     ("0.1.5", "2bcb90cea653"),
     ("0.1.6", "501c004f2e00"),
+    ("0.2.0", "4f3dcc337232"),
 ];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
@@ -54,6 +55,7 @@ fn traces_are_played_again() {
         ("0.1.4/cluster", 99, None),
         ("0.1.5/cluster", 318, None),
         ("0.1.6/cluster", 293, None),
+        ("0.2.0/cluster", 373, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
@@ -254,6 +256,7 @@ fn scripts_are_understood() {
         "0.1.0/scenario.txt",
         "0.1.5/scenario.txt",
         "0.1.6/scenario.txt",
+        "0.2.0/scenario.txt",
     ] {
         let sim = play(&text(name)).expect("each line is carried out, and each condition comes");
         assert!(sim.counterexamples().is_empty(), "{name}");

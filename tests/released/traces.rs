@@ -55,6 +55,26 @@ fn stored_bugs_and_inputs_keep_their_meaning() {
     );
 }
 
+#[test]
+fn the_bugs_and_inputs_that_0_2_0_added_keep_their_meaning() {
+    let bytes = fs::read(path("0.2.0/cluster.trace")).expect("it was kept");
+    let trace = decode_calls(&bytes).expect("it is a trace");
+    let Some(TraceStep::Call { inputs: stored, .. }) = trace.steps.last() else {
+        panic!("it ends with a call");
+    };
+    let request = Request::Write(Op::delete("/a", 4));
+    let expected = None;
+    let write = NodeRequest::Sessionless { request, expected };
+    let inputs = [
+        NodeInput::AskingPeers(true),
+        NodeInput::client(ConnId(2), 3, write),
+    ];
+    let names = text("0.2.0/bugs.txt");
+    let plant = |name| NodeInput::Plant(Flaw::named(name).expect("the bug keeps its name"));
+    let plants = names.lines().map(plant);
+    assert_eq!(*stored, Vec::from_iter(inputs.into_iter().chain(plants)));
+}
+
 fn inputs() -> Vec<NodeInput> {
     let (node, conn, tag) = (NodeId(1), ConnId(2), 3);
     let check = Op::CheckNotExists {

@@ -12,8 +12,9 @@ use super::{SAMPLE, SETTINGS, Site, refuses, shipped, write};
 fn samples() -> Vec<String> {
     let read =
         |release| fs::read_to_string(root().join(format!("tests/released/{release}/sample.toml")));
-    let mut samples =
-        Vec::from(["0.1.1", "0.1.2", "0.1.4", "0.1.6"].map(|release| read(release).unwrap()));
+    let mut samples = Vec::from(
+        ["0.1.1", "0.1.2", "0.1.4", "0.1.6", "0.2.0"].map(|release| read(release).unwrap()),
+    );
     samples.push(shipped("otterkeeper.toml"));
     samples
 }

@@ -12,7 +12,7 @@ use super::pack::{swapped, value};
 use super::{open, sheet};
 
 /// The links of each release, how many there are, and its first run as a file.
-const RELEASES: [(&str, usize, &[u8]); 7] = [
+const RELEASES: [(&str, usize, &[u8]); 8] = [
     (
         include_str!("../../../../tests/released/0.1.0/links.txt"),
         136,
@@ -47,6 +47,11 @@ const RELEASES: [(&str, usize, &[u8]); 7] = [
         include_str!("../../../../tests/released/0.1.6/links.txt"),
         2,
         include_bytes!("../../../../tests/released/0.1.6/run.bin"),
+    ),
+    (
+        include_str!("../../../../tests/released/0.2.0/links.txt"),
+        3,
+        include_bytes!("../../../../tests/released/0.2.0/run.bin"),
     ),
 ];
 

@@ -13,12 +13,13 @@ use crate::settings::{Settings, Setup};
 use crate::storage::record;
 
 const SAMPLE: &str = "usr/share/otterkeeper/otterkeeper.toml";
-/// The SHA-256 of the samples of 0.1.1, 0.1.2, 0.1.4 and 0.1.6, which an upgrade leaves in place.
-const EARLIER_SAMPLES: [&str; 4] = [
+/// The SHA-256 of the samples of earlier releases, which an upgrade leaves in place.
+const EARLIER_SAMPLES: [&str; 5] = [
     "9dde6028bd51276d531d5913805626633260635ced6251bb9d567f02e8484d70",
     "b3a19247913da52c857e983b3a514c07b473d8bf08431b53274d834ff71bdaa4",
     "7cb2d7e5e30d7b6cf43480ae7cf2ca24df9d6d0d975243f1ac7d675b4fada7b0",
     "1456c89dfa1bc5f003b765fab32fc36e2d08edd817ed280f77bb859a0a342542",
+    "213bb72a0e3b7c38a4c468ff84ea4eba939bed809cb2f96c45d1ff06ad65a215",
 ];
 /// The files that reveal ZooKeeper on a machine where it has no unit.
 const ZOOKEEPERS_FILES: [&str; 4] = [
