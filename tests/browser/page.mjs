@@ -30,7 +30,7 @@ import { tree } from "./stories/tree.mjs";
 import { trouble } from "./stories/trouble.mjs";
 import { znodes } from "./stories/znodes.mjs";
 import { readLog, readTimeline, saved } from "./support/exports.mjs";
-import { mainTest, test } from "./support/suite.mjs";
+import { mainTest, safetyTest, test } from "./support/suite.mjs";
 import { LIMIT, ahead, allHold, command, drawn, lacks, leader, moment, press, quick, serve, shows, split, underWay } from "./support/tab.mjs";
 
 const playwright = join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs");
@@ -431,7 +431,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("the released addresses of the rules lead to their challenges", async () => {
+  safetyTest("the released addresses of the rules lead to their challenges", async () => {
     const page = await open();
     await quick(page);
     await page.evaluate(() => { location.hash = "#/rule"; });
@@ -460,7 +460,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await lost.close();
   });
 
-  test("a link that tells of another state says so", async () => {
+  safetyTest("a link that tells of another state says so", async () => {
     const page = await settled();
     await page.getByTestId("share").click();
     await page.waitForFunction(() => location.hash.includes("&h="));
@@ -473,7 +473,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("a run is saved in seven forms, each read by what reads it", async () => {
+  safetyTest("a run is saved in seven forms, each read by what reads it", async () => {
     const page = await settled();
     await command(page, 1, "create /saved 1");
     await press(page, "Escape");
@@ -545,7 +545,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("the exported test is the one that runs in the suite", async () => {
+  safetyTest("the exported test is the one that runs in the suite", async () => {
     const text = readFileSync(new URL("../sim/export/exported.rs", import.meta.url), "utf8");
     const page = await open();
     assert.ok(await page.evaluate((text) => window.otterkeeper.load(new TextEncoder().encode(text)), text));

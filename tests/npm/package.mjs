@@ -111,7 +111,7 @@ staged(
   { OTTERKEEPER_MEMORY_BYTES: "128MiB" },
 );
 
-test("it has strict types, bundles without setup, and stays within 150 kB", async () => {
+test("it has strict types", async () => {
   const firsts = versions((from) => blocks(GUIDE, "js", from)[0]);
   const files = firsts.map((sample, index) => save(`first-${index}.ts`, sample));
   // As in Node's own declarations.
@@ -121,8 +121,19 @@ test("it has strict types, bundles without setup, and stays within 150 kB", asyn
     ..."--strict --noEmit --module nodenext --target es2022".split(" "),
     ...["types.ts", ...files, "process.d.ts"],
   ]);
-  const { stdout } = await run(tool("ESBUILD"), ["--bundle", "--format=esm", "scenarios.mjs"]);
-  assert.ok(brotliCompressSync(stdout).length <= 150_000);
+});
+
+async function bundleForBrowser() {
+  await run(tool("ESBUILD"), ["--bundle", "--format=esm", "--outfile=browser-bundle.mjs", "scenarios.mjs"]);
+  return readFileSync(join(app, "browser-bundle.mjs"));
+}
+
+test("it bundles without setup", async () => {
+  assert.match(String(await bundleForBrowser()), /WebAssembly/);
+});
+
+test("it stays within 150 kB", { skip: tool("IS_DRAFT") === "true" }, async () => {
+  assert.ok(brotliCompressSync(await bundleForBrowser()).length <= 150_000);
 });
 
 staged("it works in Jest, in CommonJS with TypeScript, and bundled for Node", async (stage) => {

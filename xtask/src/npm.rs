@@ -16,6 +16,7 @@ use crate::toolchain::{self, Toolchain};
 use crate::{install, notices, page, server};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+const CRATES: [&str; 2] = ["-p=otterkeeper-js-engine", "-p=otterkeeper-js-simulator"];
 
 pub(crate) fn npm(measure: bool, repository: Option<&str>) -> Result<ExitCode> {
     let tarball = pack_for(repository.map(|url| url.trim_end_matches(".git")))?;
@@ -40,16 +41,22 @@ pub fn pack() -> Result<PathBuf> {
 
 /// Like [`pack`], with links to the repository at this URL.
 fn pack_for(repository: Option<&str>) -> Result<PathBuf> {
-    let typescript = install::typescript()?;
-    let crates = [
-        "-p=otterkeeper-js-engine",
-        "-p=otterkeeper-js-simulator",
-        "--profile=page",
-    ];
+    let arguments = [&CRATES[..], &["--profile=page"]].concat();
     Toolchain::find(toolchain::PAGE)?
-        .build_small("compile the npm package", "", &crates)
+        .build_small("compile the npm package", "", &arguments)
         .run()?;
+    assemble("page", repository)
+}
 
+/// Like [`pack`], but it reuses the core of the draft page instead of optimising it for size.
+pub(crate) fn pack_draft() -> Result<PathBuf> {
+    page::compile_with_draft("compile the draft npm package", &CRATES)?;
+    assemble("draft", None)
+}
+
+/// Packs the modules that were compiled with this profile.
+fn assemble(profile: &str, repository: Option<&str>) -> Result<PathBuf> {
+    let typescript = install::typescript()?;
     let (source, package) = (
         crate::root().join("web/client"),
         crate::target("npm/package"),
@@ -62,7 +69,7 @@ fn pack_for(repository: Option<&str>) -> Result<PathBuf> {
     for name in ["engine", "simulator"] {
         fs::write(
             package.join(format!("dist/wasm/{name}.js")),
-            inlined(name, &loader)?,
+            inlined(name, profile, &loader)?,
         )?;
     }
     let tsc = |what, flags: &str| {
@@ -128,8 +135,8 @@ fn readme(repository: Option<&str>) -> Result<String> {
 }
 
 /// A crate's bindings, with its WebAssembly inside.
-fn inlined(name: &str, loader: &str) -> Result<String> {
-    let compiled = format!("{}/page/otterkeeper_js_{name}.wasm", toolchain::PAGE);
+fn inlined(name: &str, profile: &str, loader: &str) -> Result<String> {
+    let compiled = format!("{}/{profile}/otterkeeper_js_{name}.wasm", toolchain::PAGE);
     let folder = crate::target("npm").join(name);
     page::bind(&toolchain::folder().join(compiled), &folder, false)?;
     let bytes = fs::read(folder.join(page::MODULE))?;

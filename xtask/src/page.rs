@@ -40,7 +40,7 @@ const LESS_INLINING: &str = "-Cllvm-args=-inline-instr-cost=500 \
 pub(crate) const MODULE: &str = "otterkeeper_bg.wasm";
 
 /// Cargo's arguments for the draft.
-pub(crate) const DRAFT: [&str; 3] = [
+const DRAFT: [&str; 3] = [
     "-p=otterkeeper-web",
     "--features=otterkeeper-web/draft",
     "--profile=draft",
@@ -84,14 +84,8 @@ pub(crate) fn optimised() -> Result<PathBuf> {
 /// Builds the draft, and returns its folder. An edit of a style, a script or a text compiles
 /// nothing.
 pub(crate) fn draft() -> Result<PathBuf> {
-    let toolchain = Toolchain::find(toolchain::PAGE)?;
-    let compile = toolchain.build(
-        "compile the draft page",
-        toolchain::PAGE,
-        "std,panic_abort",
-        &DRAFT,
-    );
-    let (binder, compiled_page) = both(|| tool("page-bind"), || compile.run());
+    let compile = || compile_with_draft("compile the draft page", &[]);
+    let (binder, compiled_page) = both(|| tool("page-bind"), compile);
     compiled_page?;
     let module = compiled("draft");
     let bindings = toolchain::folder().join("bindings");
@@ -109,6 +103,15 @@ pub(crate) fn draft() -> Result<PathBuf> {
         keep_offline(fresh)
     })?;
     Ok(page)
+}
+
+/// Compiles the draft page and these other packages, which then share its build of the core.
+pub(crate) fn compile_with_draft(what: &str, packages: &[&str]) -> Result<()> {
+    let arguments = [&DRAFT, packages].concat();
+    Toolchain::find(toolchain::PAGE)?
+        .build(what, toolchain::PAGE, "std,panic_abort", &arguments)
+        .run()
+        .map(drop)
 }
 
 /// Writes a compressed copy beside each file, where web servers look for it (`gzip_static` and

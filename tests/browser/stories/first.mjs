@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { advance } from "./lessons.mjs";
-import { test } from "../support/suite.mjs";
+import { safetyTest, test } from "../support/suite.mjs";
 import { IS_DRAFT, ahead, command, drawn, leader, moment, press, until } from "../support/tab.mjs";
 
 const SIZES = [[1440, 900], [1024, 768], [844, 390], [390, 844]];
@@ -59,7 +59,7 @@ export function first({ open, home, browser }) {
     await phone.context().close();
   });
 
-  test("the address is the state: reload, Back and a new run lose nothing", async () => {
+  safetyTest("the address is the state: reload, Back and a new run lose nothing", async () => {
     const page = await visit();
     await leader(page);
     await press(page, " ");

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
-import { test } from "../support/suite.mjs";
+import { safetyTest } from "../support/suite.mjs";
 import { drawn, leader, moment, press } from "../support/tab.mjs";
 
 const incident = readFileSync(new URL("../incident.flight", import.meta.url));
@@ -15,7 +15,7 @@ export function flight({ open }) {
     await page.getByTestId("import-file").setInputFiles({ name: "monday.flight", mimeType: "application/octet-stream", buffer });
   };
 
-  test("a flight recording stands on the stage, forth and back, and cannot be changed", async () => {
+  safetyTest("a flight recording stands on the stage, forth and back, and cannot be changed", async () => {
     const page = await open();
     await pick(page, incident);
     const line = page.getByTestId("recorded");
@@ -53,7 +53,7 @@ export function flight({ open }) {
     await page.close();
   });
 
-  test("a damaged flight recording is refused, and the run goes on", async () => {
+  safetyTest("a damaged flight recording is refused, and the run goes on", async () => {
     const page = await open();
     await pick(page, incident.subarray(0, incident.length / 2));
     await page.getByTestId("notice").getByText("damaged").waitFor();

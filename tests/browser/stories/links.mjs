@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 
-import { test } from "../support/suite.mjs";
+import { safetyTest, test } from "../support/suite.mjs";
 import { ahead, command, drawn, leader, moment, press, reproduced, serve, underWay } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
@@ -24,7 +24,7 @@ export function links({ open, settled, home, browser }) {
     return link;
   }
 
-  test("no link hangs, and each that is refused says why", async () => {
+  safetyTest("no link hangs, and each that is refused says why", async () => {
     const link = await good();
     const page = await open();
     const with_ = (name, value) => link.replace(new RegExp(`([?&]${name}=)[^&]*`), `$1${value}`);
@@ -80,7 +80,7 @@ export function links({ open, settled, home, browser }) {
     });
   }
 
-  test("many interventions are deflated in the link, which says the same", async () => {
+  safetyTest("many interventions are deflated in the link, which says the same", async () => {
     const page = await open();
     const typed = Array.from({ length: 100 }, (_, place) => `client-1 create /app/member-${place} address-${place}`);
     const script = ["nodes 3 seed 1 workload 0", "client-1 at 1", "client-1 create /app 1", ...typed, "event 3000 at 3000000us"].join("\n");
@@ -128,7 +128,7 @@ export function links({ open, settled, home, browser }) {
     await page.close();
   });
 
-  test("a link shows what was shown: tab, selection, tree, client, diagram, name", async () => {
+  safetyTest("a link shows what was shown: tab, selection, tree, client, diagram, name", async () => {
     const page = await settled();
     await command(page, 4, "create /otter 1");
     await press(page, "Escape");
@@ -172,7 +172,7 @@ export function links({ open, settled, home, browser }) {
     await other.close();
   });
 
-  test("a link of another core is executed, and says so", async () => {
+  safetyTest("a link of another core is executed, and says so", async () => {
     const link = await good();
     const other = link.replace(/core=[0-9a-f]+/, "core=000000000000").replace(/h=([0-9a-f]{16})/, "h=0123456789abcdef");
     const page = await open(other);
@@ -180,7 +180,7 @@ export function links({ open, settled, home, browser }) {
     await page.close();
   });
 
-  test("a link of another core is opened with that core's page, where it is kept", async () => {
+  safetyTest("a link of another core is opened with that core's page, where it is kept", async () => {
     const elder = "00c0ffee00aa";
     const link = (await good()).replace(/core=[0-9a-f]+/, `core=${elder}`).replace(/&sel=[^&]*/, "");
     const site = createServer((request, response) => {
@@ -252,7 +252,7 @@ export function links({ open, settled, home, browser }) {
     await page.close();
   });
 
-  test("a page that embeds or opens this one hands over a trace, and nobody else does", async () => {
+  safetyTest("a page that embeds or opens this one hands over a trace, and nobody else does", async () => {
     const source = await open();
     await ahead(source, SECOND);
     await source.getByTestId("node-3").click();
@@ -353,7 +353,7 @@ export function links({ open, settled, home, browser }) {
     await article.close();
   });
 
-  test("a page cannot hide from a server that a browser asks", async () => {
+  safetyTest("a page cannot hide from a server that a browser asks", async () => {
     const seen = [];
     const site = createServer((request, response) => {
       seen.push([request.url, request.headers["accept-encoding"]]);

@@ -12,7 +12,7 @@ import { describe } from "node:test";
 import { axe, barriers } from "./access.mjs";
 import { launch } from "../../javascript/process.mjs";
 import { cluster, lease } from "../../javascript/servers.mjs";
-import { test } from "../support/suite.mjs";
+import { safetyTest, test } from "../support/suite.mjs";
 import { LIMIT, drop, until } from "../support/tab.mjs";
 
 /** A story that takes longer than this hangs. */
@@ -75,7 +75,7 @@ export function trouble({ browser }) {
       await page.getByTestId("live-sign-out").waitFor();
     }
 
-    test("a frozen server is not shown as live, and a save ends in a result", async (story) => {
+    safetyTest("a frozen server is not shown as live, and a save ends in a result", async (story) => {
       const servers = await start(story);
       const old = await servers.leads();
       servers.run("create", "/app", "one");
@@ -153,7 +153,7 @@ export function trouble({ browser }) {
       await photograph(page, "full", "--server", servers.address(1));
     });
 
-    test("findings name no path that is for administrators only", async (story) => {
+    safetyTest("findings name no path that is for administrators only", async (story) => {
       const servers = await start(story, ["--admin-token", TOKEN, "--admin-only", "metrics"]);
       await servers.ask(1, "znodes/customer/child?parents", { method: "PUT", body: "" });
       servers.run("setquota", "-n", "1", "/customer");
@@ -181,7 +181,7 @@ export function trouble({ browser }) {
       assert.equal(await page.getByTestId("live-outage").innerText(), "");
     });
 
-    test("with TLS, a token and a required user, the page asks for each", async (story) => {
+    safetyTest("with TLS, a token and a required user, the page asks for each", async (story) => {
       const [{ ports, release }, folder] = [await lease(2), mkdtempSync(join(tmpdir(), "otterkeeper-tls-"))];
       const file = (name) => join(folder, name);
       const address = `127.0.0.1:${ports[0]}`;

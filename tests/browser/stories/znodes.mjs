@@ -6,7 +6,7 @@ import { after, afterEach, before, describe } from "node:test";
 
 import { axe, barriers } from "./access.mjs";
 import { cluster } from "../../javascript/servers.mjs";
-import { mainTest, test } from "../support/suite.mjs";
+import { mainTest, safetyTest, test } from "../support/suite.mjs";
 import { LIMIT, until } from "../support/tab.mjs";
 
 /** A story that takes longer than this hangs. */
@@ -102,7 +102,7 @@ export function znodes({ browser }) {
       await shows(page, "hunter22");
     });
 
-    test("a long value is cut between characters, says so, cannot be saved, and is downloaded whole", async () => {
+    safetyTest("a long value is cut between characters, says so, cannot be saved, and is downloaded whole", async () => {
       const long = "한".repeat(30_000);
       await put("/long", long);
       const page = await edit("/");
@@ -197,7 +197,7 @@ export function znodes({ browser }) {
       await page.getByTestId("znode:/app/main").waitFor();
     });
 
-    test("a stale save is refused, and the draft stays until it is saved on purpose", async () => {
+    safetyTest("a stale save is refused, and the draft stays until it is saved on purpose", async () => {
       await put("/stale", "one");
       const page = await edit("/stale");
       await page.getByTestId("live-value").fill("mine");
@@ -322,7 +322,7 @@ export function znodes({ browser }) {
       assert.equal(await page.getByTestId("live-outcome").count(), 0);
     });
 
-    test("an ACL is edited, and a refused save says so", async () => {
+    safetyTest("an ACL is edited, and a refused save says so", async () => {
       await put("/guarded", "one");
       const page = await edit("/guarded");
       await page.getByTestId("browser-edit-acl").click();

@@ -25,11 +25,19 @@ pub(super) fn main_stories(run: &Run) -> Result<()> {
     )
 }
 
+pub(super) fn safety_stories(run: &Run) -> Result<()> {
+    stories(run, "safety")
+}
+
 pub(super) fn other_stories(run: &Run) -> Result<()> {
-    let step = in_browser("more-browser", STORIES, &install::light_chromium()?)?;
+    stories(run, "other")
+}
+
+fn stories(run: &Run, suite: &str) -> Result<()> {
+    let step = in_browser(run.name, STORIES, &install::light_chromium()?)?;
     on_draft(
         run,
-        step.env("OTTERKEEPER_STORIES", "rest"),
+        step.env("OTTERKEEPER_STORIES", suite),
         run.builds.page()?,
     )
 }
@@ -67,24 +75,39 @@ pub(super) fn on_release_build(run: &Run) -> Result<()> {
 }
 
 pub(super) fn npm(run: &Run) -> Result<()> {
-    npm_package(run, "npm", &[])
+    let step = npm_tests(run, run.builds.npm()?, &[])?;
+    run_node(run, step.env("OTTERKEEPER_IS_DRAFT", "true"));
+    Ok(())
+}
+
+pub(super) fn release_npm(run: &Run) -> Result<()> {
+    run_node(run, npm_tests(run, &npm::pack()?, &[])?);
+    Ok(())
 }
 
 pub(super) fn runtimes(run: &Run) -> Result<()> {
-    npm_package(run, "runtimes", &install::other_runtimes()?)
+    run_node(
+        run,
+        npm_tests(run, &npm::pack()?, &install::other_runtimes()?)?,
+    );
+    Ok(())
 }
 
-/// Tests the npm package outside of the checkout: in Node, Chromium and these other runtimes.
-fn npm_package(run: &Run, what: &str, others: &[PathBuf]) -> Result<()> {
+/// The command that tests the npm package outside of the checkout: in Node, Chromium and these
+/// other runtimes.
+fn npm_tests(run: &Run, tarball: &Path, others: &[PathBuf]) -> Result<Step> {
     let server = &run.builds.runner()?.server;
     let samples = run.builds.sample()?;
-    let step = node_tests(what, &install::supported_node()?, "tests/npm/package.mjs")
-        .env("OTTERKEEPER_SAMPLE", samples.join("getting_started"))
-        .env("OTTERKEEPER_ACTOR", samples.join("actor"))
-        .env("OTTERKEEPER_OLD_MANUAL", run.builds.last_checkout()?)
-        .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
-    run_node(run, npm::with_tools(step, run.builds.npm()?, server)?);
-    Ok(())
+    let step = node_tests(
+        run.name,
+        &install::supported_node()?,
+        "tests/npm/package.mjs",
+    )
+    .env("OTTERKEEPER_SAMPLE", samples.join("getting_started"))
+    .env("OTTERKEEPER_ACTOR", samples.join("actor"))
+    .env("OTTERKEEPER_OLD_MANUAL", run.builds.last_checkout()?)
+    .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
+    npm::with_tools(step, tarball, server)
 }
 
 /// Installs the browser's driver, and returns the command that runs the tests in `file`.

@@ -10,7 +10,7 @@ use anyhow::{Result, anyhow};
 use super::released;
 use super::report::Report;
 use super::runner::{self, Runner};
-use crate::toolchain::{self, Toolchain};
+use crate::toolchain;
 use crate::{install, npm, page, server};
 
 /// Variables that point tests to the programs that they need.
@@ -98,9 +98,9 @@ impl<'a> Builds<'a> {
         Ok(self.once(&self.digest, digest)?)
     }
 
-    /// The tarball of the npm package.
+    /// The tarball of the draft npm package.
     pub(super) fn npm(&self) -> Result<&Path> {
-        Ok(self.once(&self.npm, npm::pack)?)
+        Ok(self.once(&self.npm, npm::pack_draft)?)
     }
 
     /// The Rust program that the npm package's tests run beside their own.
@@ -141,16 +141,7 @@ pub(crate) fn nemesis_environment() -> Result<Environment> {
 }
 
 fn digest() -> Result<PathBuf> {
-    // Building it together with the draft page reuses the core that was compiled for that.
-    let package = [&page::DRAFT[..], &["-p=otterkeeper-digest"]].concat();
-    Toolchain::find(toolchain::PAGE)?
-        .build(
-            "build the core as wasm",
-            toolchain::PAGE,
-            "std,panic_abort",
-            &package,
-        )
-        .run()?;
+    page::compile_with_draft("build the core as wasm", &["-p=otterkeeper-digest"])?;
     let folder = toolchain::folder().join(toolchain::PAGE);
     Ok(folder.join("draft/otterkeeper_digest.wasm"))
 }

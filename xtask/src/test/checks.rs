@@ -30,10 +30,17 @@ const SERVER: [&str; 7] = [
 ];
 
 /// Features follow from the packages that are compiled together, so the server and the client are
-/// also linted alone.
+/// also linted alone, without their tests.
 pub(super) const LINTS: [Check; 6] = [
     ("clippy", |what| {
-        clippy(what, &["--workspace", "--features=otterkeeper-web/draft"])
+        clippy(
+            what,
+            &[
+                "--workspace",
+                "--all-targets",
+                "--features=otterkeeper-web/draft",
+            ],
+        )
     }),
     ("clippy of the server alone", |what| clippy(what, &SERVER)),
     ("clippy of the client alone", |what| {
@@ -78,7 +85,7 @@ fn format(what: &str) -> Result<()> {
 }
 
 fn clippy(what: &str, packages: &[&str]) -> Result<()> {
-    Step::cargo(what, &["clippy", "--all-targets", "--profile=fresh"])
+    Step::cargo(what, &["clippy", "--profile=fresh"])
         .args(packages)
         .args(&["--", "-D", "warnings"])
         .run()
@@ -103,6 +110,7 @@ fn shellcheck(what: &str) -> Result<()> {
         "native/src/cli/tools/completions.bash",
         "tests/zookeeper/deployments/pki.sh",
         "tests/security/key_stores/make.sh",
+        "xtask/rustc.sh",
     ];
     Step::new(what, "shellcheck")
         .args(&scripts.map(|script| crate::root().join(script)))

@@ -2,14 +2,23 @@
 //! take whatever no other step claims, so a new test always runs.
 
 /// Unit tests that only compute, and so can wait for CPU time as long as it takes.
-pub(super) const CORE_UNIT: &str = "package(/^otterkeeper-(protocol|node)$/)";
+const CORE_UNIT: &str = "package(/^otterkeeper-(protocol|node)$/)";
+/// Unit tests with large trees or many random runs, which take most of the time without
+/// optimisation.
+const HEAVY_UNIT: &str = "(package(otterkeeper-node) & test(/^(\
+    base::(batch|map)|\
+    node::clients::tree_limit|\
+    node::tests::flow::(large|memory)|\
+    raft::tests::chaos|\
+    service::machine::tests::total|\
+    service::tree)::/) | test(many_distinct_acls_survive_an_export))";
 /// The packages that only the step `more-unit` compiles the tests of.
 pub(super) const MORE_UNIT: &str = "package(/^otterkeeper-(sim|web|web-model)$/)";
 
 const SIMULATIONS: &str = "package(otterkeeper-sim-tests)";
 pub(super) const SWARM: &str = "(package(otterkeeper-sim-tests) & test(/^swarm::/))";
 pub(super) const LIFECYCLES: &str = "(package(otterkeeper-sim-tests) & test(/^lifecycle::/))";
-pub(super) const STRESS: &str =
+const STRESS: &str =
     "(package(otterkeeper-sim-tests) & test(/^(cost|fuzzing|linear|tree_size)::/))";
 pub(super) const PLANTED: &str = "(package(otterkeeper-sim-tests) & test(/^mutant::by_seed::/))";
 pub(super) const SEARCH: &str = "(package(otterkeeper-sim-tests) & test(/^explore::/))";
@@ -45,7 +54,15 @@ pub(super) const INTEGRATIONS: &str = "(test(=wasm::wasm_and_native_agree) | pac
     zookeeper::(clickhouse::chdb|deployments))::/))";
 
 pub(super) fn unit() -> String {
-    format!("not ({CORE_UNIT} | {SIMULATIONS} | {SERVERS})")
+    format!("not ({CORE_UNIT} | {HEAVY_UNIT} | {SIMULATIONS} | {SERVERS})")
+}
+
+pub(super) fn core_unit() -> String {
+    format!("{CORE_UNIT} - {HEAVY_UNIT}")
+}
+
+pub(super) fn stress() -> String {
+    format!("{STRESS} | {HEAVY_UNIT}")
 }
 
 pub(super) fn scripts() -> String {

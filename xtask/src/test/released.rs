@@ -41,8 +41,10 @@ pub(super) fn server(checkout: &Path) -> Result<PathBuf> {
         use_current_profiles(&checkout.join("Cargo.toml"))?;
         Step::cargo(
             &format!("build release {VERSION}"),
-            &["build", "--locked", "--profile=fresh", "-p", "otterkeeper"],
+            &["build", "--locked", "--profile=fresh"],
         )
+        // With the tests' features, no dependency is compiled again.
+        .args(&["-p=otterkeeper", "-p=shared-features", "--bin=otterkeeper"])
         .directory(checkout)
         .run()?;
         fs::rename(crate::target("fresh/otterkeeper"), &binary)?;

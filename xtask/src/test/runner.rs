@@ -19,6 +19,10 @@ const PROFILE: &str = "--profile=fresh";
 /// The unit tests of these packages take minutes to compile, so only their own step builds them.
 const WITHOUT_MORE_UNIT: [&str; 3] = [
     "--exclude=otterkeeper-sim",
+    WITHOUT_PAGE[0],
+    WITHOUT_PAGE[1],
+];
+const WITHOUT_PAGE: [&str; 2] = [
     "--exclude=otterkeeper-web",
     "--exclude=otterkeeper-web-model",
 ];
@@ -123,7 +127,8 @@ impl Runner {
     /// nextest cannot run the examples in documentation.
     pub(super) fn run_doctests(&self, report: &Report, what: &str) {
         let step = Step::cargo(what, &["test", "--doc", "--no-fail-fast", PROFILE]);
-        let step = step.args(&WORKSPACE).limit_silence();
+        // The page's packages have none, and would be compiled for nothing.
+        let step = step.args(&WORKSPACE).args(&WITHOUT_PAGE).limit_silence();
         report.tests(step, |output| Ok(doctests(output)));
     }
 

@@ -1,7 +1,7 @@
 // What a lecturer needs: links that open what was on the screen, embedded runs, print and a remote.
 import assert from "node:assert/strict";
 
-import { test } from "../../support/suite.mjs";
+import { safetyTest, test } from "../../support/suite.mjs";
 import { ahead, drawn, leader, moment, until } from "../../support/tab.mjs";
 import { advance } from "../lessons.mjs";
 
@@ -25,7 +25,7 @@ export function sharing({ open, home, browser }) {
     return other;
   }
 
-  test("a link opens the lesson's very screen, and a remote turns its pages", async () => {
+  safetyTest("a link opens the lesson's very screen, and a remote turns its pages", async () => {
     const page = await visit("#/learn/lock/5");
     for (let presses = 0; presses < 3; presses += 1) await advance(page, { byKey: true });
     const other = await reader(page);
