@@ -4,10 +4,12 @@
 mod curl;
 mod schema;
 
+use core::iter::repeat_with;
 use std::process::Command;
+use std::time::Instant;
 
 use otterkeeper_tests::process::{
-    Cluster, Process, Reply, Request, binary, http, otterkeeper, wait_until,
+    Cluster, Process, Reply, Request, WAIT_TIMEOUT, binary, http, otterkeeper, wait_until,
 };
 use serde_json::Value;
 
@@ -299,4 +301,17 @@ fn reports_match_the_description_in_every_state() {
         b"",
         409,
     );
+}
+
+#[test]
+fn a_cluster_that_is_being_founded_asks_nobody_to_raise_its_level() {
+    for _ in 0..5 {
+        let cluster = Cluster::launch(1, &[]);
+        // Without pauses, because the leader applies its first entries within milliseconds.
+        let put = || http(&cluster.member(0).http, "PUT", "/api/v1/znodes/a").unwrap_or_default();
+        let started = Instant::now();
+        let mut replies = repeat_with(put).take_while(|_| started.elapsed() < WAIT_TIMEOUT);
+        let reply = replies.find(|(status, body)| *status == 201 || body.contains("raise-level"));
+        assert!(matches!(reply, Some((201, _))), "{reply:?}");
+    }
 }

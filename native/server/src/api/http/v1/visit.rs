@@ -11,7 +11,7 @@ use otterkeeper_node::request::{
     WatchEvent,
 };
 use tokio::sync::{Notify, mpsc};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::api::http::input::Caller;
 use crate::api::http::refusal::Refusal;
@@ -20,6 +20,8 @@ use crate::driver::{ClientSink, NodeHandle, Served};
 
 /// Time in which the cluster must answer one request.
 const REPLY_LIMIT: Duration = Duration::from_secs(10);
+const FOUNDING_POLL: Duration = Duration::from_millis(5);
+const TIMED_OUT: &str = "the cluster did not respond in time";
 
 enum Heard {
     Reply(Reply, Option<RefusalCause>),
@@ -147,6 +149,7 @@ impl Visit {
         expected: Option<Expected>,
     ) -> Result<Reply, Refusal> {
         let bytes = op.path().len() + op.data_len();
+        self.wait_for_founding().await?;
         self.wait_for_room(bytes).await?;
         let reply = self.submit(Request::Write(op), expected, bytes).await?;
         if reply.result == Err(Error::Unimplemented) {
@@ -180,7 +183,7 @@ impl Visit {
                 "the cluster did not respond in time: the change may have been applied, so check before you retry",
             )),
             Ok(Some(Heard::Hangup(cause))) => Err(unavailable(cause)),
-            _ => Err(Refusal::unavailable("the cluster did not respond in time")),
+            _ => Err(Refusal::unavailable(TIMED_OUT)),
         }
     }
 
@@ -190,6 +193,17 @@ impl Visit {
             Heard::Event(event) => Some(event),
             Heard::Reply(..) | Heard::Hangup(_) => None,
         }
+    }
+
+    /// A new cluster has a leader just before the entry that sets its feature level is applied.
+    async fn wait_for_founding(&self) -> Result<(), Refusal> {
+        let founding = async {
+            while !self.node.with_view(|view| view.machine().initialised()) {
+                sleep(FOUNDING_POLL).await;
+            }
+        };
+        let founded = timeout(REPLY_LIMIT, founding).await;
+        founded.map_err(|_| Refusal::unavailable(TIMED_OUT))
     }
 
     /// Lets a large write wait for its turn, as on the other protocols.
