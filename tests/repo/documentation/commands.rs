@@ -26,8 +26,8 @@ use super::{is_unchanged, pages};
 
 /// Ends the comment before a block of a runbook, which has a test of its own.
 const RUNBOOK: &str = ".rs follows it";
-/// Seconds that one block may take.
-const LIMIT: &str = "60";
+/// Seconds after which a block counts as hung. Simulations are slow beside other tests.
+const LIMIT: &str = "300";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
 const WAIT_TIMEOUT: &str = "2";
 /// The words in a comment after such a command.
