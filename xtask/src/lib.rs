@@ -133,7 +133,7 @@ enum Command {
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
-        .expect("xtask lies in the workspace")
+        .expect("xtask is a folder of the workspace")
 }
 
 /// A path below the build folder.
