@@ -174,7 +174,7 @@ export function save(blob, name) {
  * cause, and nothing at the end. The result sends bytes, as soon as the connection is open, and without any it closes it.
  */
 export function connect(heard) {
-  const socket = new WebSocket(new URL("ws?causes", location.href).href.replace(/^http/, "ws"));
+  const socket = new WebSocket(new URL("ws?causes&level", location.href).href.replace(/^http/, "ws"));
   const early = [];
   socket.binaryType = "arraybuffer";
   socket.onopen = () => early.forEach((bytes) => socket.send(bytes));

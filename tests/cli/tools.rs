@@ -106,6 +106,14 @@ fn an_editor_changes_what_it_has_seen() {
     assert_eq!(line.run(&["get", "/e"]), "seal\n");
     let file = complaint.trim().rsplit(' ').next().expect("a file");
     assert_eq!(fs::read_to_string(file).expect("it is kept"), "walrus\n");
+
+    // The new znode has the same version.
+    let tool = format!("'{}'", binary().display());
+    let server = format!("--server {}", line.server());
+    let recreate = format!("{tool} delete /e {server}; {tool} create /e new {server}");
+    assert_eq!(edit(&recreate).0, Some(0));
+    assert_eq!(edit(&format!("{recreate}; echo old > \"$2\"")).0, Some(1));
+    assert_eq!(line.run(&["get", "/e"]), "new\n");
 }
 
 #[test]

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::request::{Acl, Expected, Op, Reply, Response};
+use otterkeeper_core::request::{Acl, Condition, CreateMode, Expected, Op, Reply, Response};
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
@@ -170,6 +170,7 @@ fn an_extended_write_is_stored_as_a_standard_one_with_modifiers() {
         number,
         ids: Vec::new(),
         request: WriteRequest::Op(Op::delete("/a", -1)),
+        inherits: false,
     });
     let bytes = [&[2, 1], &standard[1..], &[1, 3, 7]].concat();
     let extended = LogCommand::Write {
@@ -181,6 +182,7 @@ fn an_extended_write_is_stored_as_a_standard_one_with_modifiers() {
             path: "/a".into(),
             limit: 7,
         }),
+        inherits: false,
     };
     assert_eq!(wire::encode_log_command(&extended), bytes);
     assert_eq!(wire::decode_log_command(&bytes), Ok(extended));
@@ -250,12 +252,60 @@ fn marks_of_silence_have_their_own_version() {
                     czxid: epoch,
                     pzxid: None,
                 }),
+                inherits: false,
             },
         ),
     ] {
         assert_eq!(wire::encode_log_command(&command), bytes);
         assert_eq!(wire::decode_log_command(bytes), Ok(command));
     }
+}
+
+#[test]
+fn conditions_and_inherited_acls_have_their_own_version() {
+    let require = |condition| Op::require("/a", condition);
+    let conditions =
+        [Condition::Czxid, Condition::Mzxid, Condition::Pzxid].map(|kind| kind(Index(9)));
+    let ops = conditions
+        .into_iter()
+        .chain([Condition::MayDeleteChildren])
+        .map(require);
+    let write = LogCommand::Write {
+        session: SessionId(3),
+        epoch: Index(4),
+        number: 5,
+        ids: Vec::new(),
+        request: WriteRequest::Multi(ops.collect()),
+        inherits: true,
+    };
+    let sessionless = LogCommand::SessionlessWrite {
+        origin: Origin {
+            node: NodeId(1),
+            incarnation: 2,
+            ticket: 3,
+        },
+        ids: Vec::new(),
+        op: Op::create("/a", None, CreateMode::Persistent).inheriting(),
+        expected: None,
+        inherits: true,
+    };
+    let of_write = "0304050001040502 2f61 0009 0502 2f61 0109 0502 2f61 0209 0502 2f61 03";
+    for (text, command) in [
+        (format!("0500 {of_write}"), write),
+        (
+            "0501 010203 00 0002 2f61 00 011f 06706172656e74 00 00 00 00".into(),
+            sessionless,
+        ),
+    ] {
+        let bytes = hex::decode(text.replace(' ', "")).unwrap();
+        assert_eq!(wire::encode_log_command(&command), bytes);
+        assert_eq!(wire::decode_log_command(&bytes), Ok(command));
+    }
+    let in_version_1 = hex::decode(format!("0103 {of_write}").replace(' ', "")).unwrap();
+    assert_eq!(
+        wire::decode_log_command(&in_version_1),
+        Err(WireError::Malformed)
+    );
 }
 
 #[test]
@@ -397,6 +447,7 @@ fn part() -> Kind {
             number,
             ids: vec![identity()],
             request: WriteRequest::Op(op),
+            inherits: false,
         }
     };
     let [_, ephemeral, sequential, ..] = &ops()[..] else {
@@ -445,6 +496,7 @@ fn part() -> Kind {
             number: 5,
             ids: vec![identity()],
             request: WriteRequest::Once(once()),
+            inherits: false,
         },
     ];
     for (index, command) in (1..).zip(&log) {

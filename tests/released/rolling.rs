@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::spawn;
 
+use otterkeeper_client::{Client, ClientError, ConnectOptions, Error as OurError};
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
 use serde_json::Value;
@@ -171,6 +172,50 @@ fn a_cluster_rolls_to_this_version_and_back() {
         operate(cluster, first, "cluster raise-level");
         load.wait_for_more_writes();
     });
+}
+
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn one_client_has_recipes_before_the_raise_and_conditions_after_it() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    cluster.set_binary(&release());
+    cluster.run_all();
+    cluster.wait_all();
+    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
+    let client = runtime
+        .block_on(Client::connect(ConnectOptions::new([cluster.servers()])))
+        .unwrap();
+    let work = async || {
+        client.enqueue("/q", "job").await.unwrap();
+        let lock = client.lock("/lock", "").await.unwrap();
+        assert_eq!(
+            client.take("/q", "").await.unwrap().set_aside().await,
+            Ok(true)
+        );
+        assert_eq!(
+            client.take("/q/failed", "").await.unwrap().finish().await,
+            Ok(true)
+        );
+        drop(lock);
+        let czxid = client.get("/q").await.unwrap().1.czxid;
+        client
+            .transaction()
+            .check_czxid("/q", czxid)
+            .commit()
+            .await
+            .map(drop)
+    };
+    let is_refused = |result| {
+        matches!(
+            result,
+            Err(ClientError::Refused(OurError::Unimplemented, _))
+        )
+    };
+    assert!(is_refused(runtime.block_on(work())));
+    replace(&mut cluster, 0, binary());
+    assert!(is_refused(runtime.block_on(work())));
+    run(&cluster, 0, "cluster raise-level");
+    assert_eq!(runtime.block_on(work()), Ok(()));
 }
 
 /// The release leaves this cluster at level 5.

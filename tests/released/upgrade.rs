@@ -33,6 +33,7 @@ fn history() -> Vec<LogCommand> {
             number,
             ids: Vec::new(),
             request,
+            inherits: false,
         }
     };
     let create = |path: &str, mode| Op::Create {

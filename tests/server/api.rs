@@ -72,7 +72,7 @@ fn znodes_are_stored_and_read() {
     at(&too_deep, &[], b"", 400);
     at("GET /api/v1/znodes/deep", &[], b"", 404);
     let made = at("PUT /api/v1/znodes/app/db?parents", &[], b"one", 201);
-    assert!(made.head.contains("etag: \"0."), "{}", made.head);
+    assert!(made.head.contains("etag: \"m"), "{}", made.head);
     let shown = at("GET /api/v1/znodes/app/db", &[], b"", 200);
     assert_eq!(shown.json()["data"]["text"], "one");
     for query in ["?raw", "?raw&latest"] {

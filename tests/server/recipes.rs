@@ -8,6 +8,7 @@ use otterkeeper_client::{
     Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, LockOptions, Request,
     Update, WatchMode,
 };
+use otterkeeper_node::service::acl;
 use otterkeeper_tests::process::{Cluster, metric, wait_until_async};
 use tokio::time::sleep;
 
@@ -97,6 +98,56 @@ fn a_job_is_set_aside_and_the_programs_own_watch_stays() {
         let (path, kind) = ("/q".into(), WatchKind::Recursive);
         let reply = client.call(Request::CheckWatches { path, kind }).await;
         assert!(reply.unwrap().result.is_ok());
+    });
+}
+
+#[test]
+fn a_job_keeps_its_acl_and_none_is_taken_that_could_not_be_finished() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster).await;
+        let acl = |text| acl::parse(text).unwrap();
+        let set_acl = async |path, text| client.set_acl(path, acl(text), None).await.unwrap();
+        let refusal = |error, path: &str| Some(ClientError::Refused(error, path.into()));
+        let entry = format!("/q/entries/{}", client.enqueue("/q", "job").await.unwrap());
+
+        set_acl("/q/entries", "world:anyone:cra").await;
+        client
+            .enqueue("/q", "producers need no more")
+            .await
+            .unwrap();
+        assert_eq!(
+            client.take("/q", "").await.err(),
+            refusal(Error::NoAuth, "/q/entries")
+        );
+        assert_eq!(
+            client.lock("/q/entries", "").await.err(),
+            refusal(Error::NoAuth, "/q/entries")
+        );
+        set_acl("/q/entries", "world:anyone:cdrwa").await;
+
+        let child = client
+            .create(&format!("{entry}/child"), "", CreateMode::Persistent)
+            .await
+            .unwrap();
+        assert_eq!(
+            client.take("/q", "").await.err(),
+            refusal(Error::NotEmpty, &entry)
+        );
+        client.delete(&child, None).await.unwrap();
+
+        // This client sees no hash, and could not write it into a new ACL.
+        set_acl(&entry, "digest:ann:hash=:cdrwa,world:anyone:r").await;
+        assert_eq!(
+            client.take("/q", "").await.unwrap().set_aside().await,
+            Ok(true)
+        );
+        let moved = client
+            .get_acl("/q/failed/entries/entry-100-0000000000")
+            .await
+            .unwrap()
+            .0;
+        assert_eq!(moved, acl("digest:ann:x:cdrwa,world:anyone:r"));
     });
 }
 

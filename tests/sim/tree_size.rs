@@ -87,6 +87,7 @@ impl Service {
             number,
             ids: Vec::new(),
             request,
+            inherits: false,
         });
         assert!(
             matches!(applied, Applied::Wrote { result: Ok(_), .. }),

@@ -34,11 +34,14 @@ const OUTAGE_GRACE: Span = Span::from_ms(10_000);
 
 /// The newest feature level that this version supports.
 // See docs/design-rules.md#feature-levels.
-pub const FEATURE_LEVEL: u32 = 6;
+pub const FEATURE_LEVEL: u32 = 7;
 
 /// The feature level to which a leader raises older data by itself: the [`FEATURE_LEVEL`] of the
 /// previous release. Every peer must support it, and no cluster is founded below it.
 pub const OLDEST_LEVEL: u32 = 6;
+
+/// The feature level from which a leader ignores a forwarded write that arrives after its deadline.
+pub(crate) const DEADLINE_LEVEL: u32 = 7;
 
 /// The feature level from which a session's silence carries over to the next leader.
 pub(crate) const SILENCE_LEVEL: u32 = 6;
@@ -360,7 +363,7 @@ impl NodeConfig {
         (self.append_bytes / 512).clamp(1, 2_048)
     }
 
-    /// The most work for a client's write, which cannot be split. It grows with the longest
+    /// The most unusual work for a client's write, which cannot be split. It grows with the longest
     /// request.
     pub(crate) fn write_cost(&self) -> u64 {
         16_000 * u64::from(self.request_limit()).div_ceil(1 << 20).max(1)

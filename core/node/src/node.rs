@@ -33,6 +33,8 @@ pub use self::boot::sync_mark::reaches_mark;
 #[doc(hidden)]
 pub use self::boot::sync_mark::reaches_mark_with;
 pub use self::cause::{CloseCause, RefusalCause};
+#[doc(hidden)]
+pub use self::clients::WRITE_LIMIT;
 pub use self::clients::{ConnView, Deferred};
 pub use self::io::{
     Admin, Boot, BootError, Candidacy, Damage, DataNow, DiskSpace, NodeInput, NodeOutput, Note,
@@ -447,7 +449,9 @@ impl Node {
             return replica.now;
         }
         // A leader without peers sends no heartbeats, so only this timer reveals a pause.
-        let watchdog = if replica.leads.is_some() && replica.machine.session_count() > 0 {
+        let has_timeouts =
+            || replica.machine.session_count() + replica.machine.tree.expirable_count() > 0;
+        let watchdog = if replica.leads.is_some() && has_timeouts() {
             replica.now + expiry::LATE
         } else {
             Time::NEVER
@@ -609,6 +613,10 @@ impl Node {
                 self.begin_leadership();
             }
         }
+        self.forwarded.note_round(&self.replica);
+        let is_renewable = self.clients.accepts_renewals(&self.replica);
+        self.cleaning
+            .follow_renewals(is_renewable, self.replica.now);
         if self.replica.serves_as_leader() {
             self.marking.step(&mut self.replica);
             if let Some(command) = self.expiry.step(&mut self.replica) {
@@ -641,7 +649,7 @@ impl Node {
         }
     }
 
-    /// Extends the sessions' deadlines by any time for which this process was paused.
+    /// Extends the sessions' deadlines and the TTLs by any time for which this process was paused.
     fn forgive_lateness(&mut self, now: Time) {
         if self.replica.leads.is_none() {
             return;
@@ -649,6 +657,7 @@ impl Node {
         let late = now.since(self.deadline().max(self.replica.now));
         if late > expiry::LATE {
             expiry::extend_deadlines(late, &mut self.replica);
+            self.cleaning.note_pause(late, now);
         }
     }
 }

@@ -17,6 +17,7 @@ mod znode_write;
 
 use bytes::BufMut;
 
+pub(crate) use command::{Deadline, split_deadline, with_deadline};
 pub use command::{decode_log_command, encode_log_command};
 pub(crate) use node::to_text;
 pub use node::{

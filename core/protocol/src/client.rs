@@ -34,6 +34,7 @@ use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::request::{Password, ReplyCache, Request, WatchEvent};
 
+mod approximation;
 mod calls;
 mod config;
 mod data_loss;
@@ -89,6 +90,8 @@ enum Purpose {
     Proof,
     /// An empty write, which lets the session drop the replies to a burst.
     Acknowledge,
+    /// Stands in for a condition that the cluster cannot check.
+    Probe,
     Call(u64),
 }
 
@@ -173,6 +176,8 @@ pub struct Client {
     /// The session may drop the replies up to this number.
     acknowledged: u64,
     window: Window,
+    /// The feature level that the server has announced, or 0.
+    level: u32,
     watches: Watches,
     persistent: PersistentWatches,
     data_loss: DataLoss,
@@ -223,6 +228,7 @@ impl Client {
             last_number: 0,
             acknowledged: 0,
             window: Window::new(ReplyCache::SMALL),
+            level: 0,
             watches: Watches::default(),
             persistent: PersistentWatches::default(),
             data_loss: DataLoss::default(),
@@ -363,10 +369,12 @@ impl Client {
                 self.window.cache = cache;
                 self.send_waiting(now, out);
             }
+            Input::Level { link, level } if self.is_open(link) => self.level = level,
             Input::Reply { .. }
             | Input::Watch { .. }
             | Input::Ended { .. }
-            | Input::ReplyCache { .. } => {}
+            | Input::ReplyCache { .. }
+            | Input::Level { .. } => {}
             Input::Wake => self.wake(now, out),
             Input::Move => self.hang_up(now, out),
             Input::Stop => {

@@ -7,7 +7,6 @@ pub use crate::recipe::dispatcher::{
     Dispatcher, JobEvent, Retry, RetryEvent, Verdict, is_receipt, no_room_for_claims,
 };
 pub use crate::recipe::leader::{LeaderEvent, LeaderWatcher};
-pub use crate::recipe::requests::first_failure;
 pub use crate::recipe::routes::Routes;
 pub use crate::recipe::subscription::{Subscription, SubscriptionEvent};
 pub use crate::recipe::subtree::{Edit, Found, Subtree, SubtreeEvent, Walk};

@@ -6,12 +6,14 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 
+mod condition;
 mod cursor;
 mod error;
 mod explain;
@@ -20,6 +22,7 @@ mod op;
 pub(crate) mod reply_cache;
 mod znode;
 
+pub use condition::{CONDITIONS_LEVEL, Condition};
 pub use cursor::WatchCursor;
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
@@ -111,14 +114,35 @@ impl Request {
         }
     }
 
-    /// Whether it has an operation that ZooKeeper lacks.
+    /// The operations of a `Write`, a `Multi` or a `Once`, to edit them.
+    #[doc(hidden)]
+    pub fn ops_mut(&mut self) -> &mut [Op] {
+        match self {
+            Self::Write(op) => core::slice::from_mut(op),
+            Self::Multi(ops) => ops,
+            Self::Once(once) => once.change.ops_mut(),
+            _ => &mut [],
+        }
+    }
+
+    /// Whether it has an [extension](Op::is_extension).
     #[must_use]
     pub fn has_extension(&self) -> bool {
+        self.any_op(Op::is_extension)
+    }
+
+    /// Whether it has an [`Op::Require`].
+    #[must_use]
+    pub fn has_condition(&self) -> bool {
+        self.any_op(Op::is_condition)
+    }
+
+    fn any_op(&self, is_wanted: fn(&Op) -> bool) -> bool {
         let ops = match self {
             Self::Once(once) => once.change.ops(),
             request => request.ops().unwrap_or_default(),
         };
-        ops.iter().any(Op::is_extension)
+        ops.iter().any(is_wanted)
     }
 }
 
@@ -438,6 +462,44 @@ pub enum Response {
     Closed,
     /// Reply to an explain.
     Explained(Explained),
+}
+
+impl Response {
+    /// The result of a transaction's last operation. Any other response stays as it is.
+    ///
+    /// # Errors
+    /// The error that made the transaction fail.
+    pub fn into_last(self) -> Result<Self, Error> {
+        match self {
+            Self::Multi(mut results) => match first_failure(&results) {
+                Some((_, error)) => Err(error),
+                None => results.pop().unwrap_or(Ok(Self::Checked)),
+            },
+            response => Ok(response),
+        }
+    }
+}
+
+/// The position and the error of the operation that made a transaction fail.
+#[must_use]
+pub fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {
+    let mut results = results.iter().enumerate();
+    results.find_map(|(index, result)| match *result {
+        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
+        Err(error) => Some((index, error)),
+    })
+}
+
+/// The results of a transaction of `count` operations, of which the one at `failed` has failed.
+#[doc(hidden)]
+#[must_use]
+pub fn rolled_back(count: usize, failed: usize, error: Error) -> Vec<Result<Response, Error>> {
+    let result = |position: usize| match position.cmp(&failed) {
+        Ordering::Less => Err(Error::Ok),
+        Ordering::Equal => Err(error),
+        Ordering::Greater => Err(Error::RuntimeInconsistency),
+    };
+    (0..count).map(result).collect()
 }
 
 /// A server's reply, with the zxid of the state that it reflects.

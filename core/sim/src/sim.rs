@@ -597,20 +597,24 @@ impl Sim {
         });
     }
 
-    /// As a server does, a member follows its reply to a connect with the size of the reply cache.
+    /// As a server does, a member announces its feature level before a reply, and the size of the
+    /// reply cache after the reply to a connect.
     fn arrive_at_client(&mut self, id: ClientId, flight: Packet) {
-        let announced = match (flight.from, &flight.body) {
-            (End::Node(node), PacketBody::Reply { conn, reply, .. })
-                if matches!(reply.result, Ok(Response::Connected { .. })) =>
-            {
-                self.node(node)
-                    .map(|view| (*conn, view.machine().reply_cache()))
-            }
-            _ => None,
-        };
+        let (mut level, mut cache) = (None, None);
+        if let (End::Node(node), PacketBody::Reply { conn, reply, .. }) =
+            (flight.from, &flight.body)
+            && let Some(view) = self.node(node)
+        {
+            let is_connected = matches!(reply.result, Ok(Response::Connected { .. }));
+            level = Some((*conn, view.machine().features()));
+            cache = is_connected.then(|| (*conn, view.machine().reply_cache()));
+        }
         self.with_client(id, |client, context| {
+            if let Some((conn, level)) = level {
+                client.announce_level(context.now, conn, level);
+            }
             client.arrive(context, flight.body)?;
-            announced.map_or(Ok(()), |(conn, cache)| {
+            cache.map_or(Ok(()), |(conn, cache)| {
                 client.announce(context, conn, cache)
             })
         });

@@ -275,16 +275,13 @@ fn take_over(api: &mut Document) {
 
 fn znodes(api: &mut Document) {
     fn of_znode(operation: Operation<'_>) -> Operation<'_> {
-        let text = "The path of the znode without its leading slash, such as app/db. Slashes are not escaped. The root is /api/v1/znodes.";
+        let text = "The path of the znode without its leading slash, such as app/db. Slashes are not escaped. The root is /api/v1/znodes. The path of a write must not end with a slash.";
         operation
             .parameter("path", "path", &json!({ "type": "string" }), text)
             .errors(ACCESS)
     }
     let string = &json!({ "type": "string" });
-    let found = (
-        200,
-        "The znode. The ETag header identifies the znode and its version.",
-    );
+    let found = (200, "The znode. The ETag header identifies its content.");
     of_znode(api.add("get /znodes/{path}", "The data or children of a znode"))
         .query::<GetQuery>()
         .parameter(

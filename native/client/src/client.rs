@@ -194,7 +194,22 @@ impl Client {
     /// # Errors
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends
     /// first, or if the client is closed.
-    pub async fn call(&self, mut request: Request) -> Result<Reply, ClientError> {
+    pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
+        self.call_as(Asker::Call, request).await
+    }
+
+    /// Like [`Self::call`]. Below feature level 7, a read just before the write checks its
+    /// conditions.
+    #[doc(hidden)]
+    pub async fn call_approximating(&self, request: Request) -> Result<Reply, ClientError> {
+        self.call_as(Asker::Tool, request).await
+    }
+
+    async fn call_as(
+        &self,
+        asker: fn(oneshot::Sender<Outcome>) -> Asker,
+        mut request: Request,
+    ) -> Result<Reply, ClientError> {
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
             request,
@@ -203,7 +218,7 @@ impl Client {
         loop {
             let (id, (sender, outcome)) = (next_id(), oneshot::channel());
             let repeat = reads.then(|| request.clone());
-            let order = Order::Call(id, request, Asker::Call(sender));
+            let order = Order::Call(id, request, asker(sender));
             self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
                 Err(_) if self.withdraw(id).await => return Err(ClientError::NotSent),

@@ -163,7 +163,7 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
             .read_buffer_size(READ_BYTES)
             .max_message_size(Some(REPLY_BYTES))
             .max_frame_size(Some(REPLY_BYTES));
-        let url = format!("ws://{server}/ws?causes&early_pongs&parts&reply_cache");
+        let url = format!("ws://{server}/ws?causes&early_pongs&parts&reply_cache&level");
         client_async_with_config(url, stream, Some(limits)).await
     };
     match timeout(CONNECT_LIMIT, open).await {

@@ -73,6 +73,8 @@ pub(crate) enum Order {
 #[derive(Debug)]
 pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
+    /// One of our own tools, whose calls are treated like a recipe's.
+    Tool(oneshot::Sender<Outcome>),
     /// A recipe's ID, and its own ID for the request.
     Recipe(u64, u64),
     /// A recipe that has ended, and cleans up.
@@ -276,6 +278,7 @@ impl Task {
             }
             Arrival::Frame(ServerFrame::Event(event), _) => Input::Watch { link, event },
             Arrival::Frame(ServerFrame::ReplyCache(cache), _) => Input::ReplyCache { link, cache },
+            Arrival::Frame(ServerFrame::Level(level), _) => Input::Level { link, level },
             Arrival::Frame(ServerFrame::Bye(reason), cause) => {
                 self.unreachable = cause.map(NoConnection::Answered);
                 Input::Ended {
@@ -371,7 +374,10 @@ impl Task {
             Event::Done { id, .. } => {
                 // A receiver that was dropped needs no outcome.
                 return match (self.askers.remove(id), event) {
-                    (Some(Asker::Call(sender)), Event::Done { outcome, .. }) => {
+                    (
+                        Some(Asker::Call(sender) | Asker::Tool(sender)),
+                        Event::Done { outcome, .. },
+                    ) => {
                         drop(sender.send(outcome));
                     }
                     (Some(Asker::Recipe(recipe, id)), Event::Done { outcome, .. }) => {
@@ -484,11 +490,15 @@ pub(crate) fn created_ephemeral(event: &Event) -> Option<&str> {
     else {
         return None;
     };
-    match &reply.result {
-        Ok(Response::Created {
+    let response = match reply.result.as_ref().ok()? {
+        Response::Multi(results) => results.last()?.as_ref().ok()?,
+        response => response,
+    };
+    match response {
+        Response::Created {
             path,
             stat: Some(stat),
-        }) if stat.ephemeral_owner != SessionId(0) => Some(path),
+        } if stat.ephemeral_owner != SessionId(0) => Some(path),
         _ => None,
     }
 }

@@ -1,9 +1,9 @@
 //! Atomic multi-operation transactions.
 
 use bytes::Bytes;
-use otterkeeper_protocol::internal::first_failure;
-use otterkeeper_protocol::request::{CreateMode, Op, Request, Response};
+use otterkeeper_protocol::request::{Condition, CreateMode, Op, Request, Response, first_failure};
 
+use crate::Zxid;
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED, culprit};
 
@@ -16,7 +16,8 @@ use crate::error::{ClientError, UNEXPECTED, culprit};
 /// let (_, stat) = client.get("/jobs/next").await?;
 /// let transaction = client
 ///     .transaction()
-///     .set("/jobs/next", "18", Some(stat.version))
+///     .check_mzxid("/jobs/next", stat.mzxid)
+///     .set("/jobs/next", "18", None)
 ///     .create("/jobs/17", "resize", CreateMode::Persistent);
 /// transaction.commit().await?;
 /// # Ok(())
@@ -69,6 +70,21 @@ impl Transaction<'_> {
             path: path.into(),
             version: version.unwrap_or(-1),
         })
+    }
+
+    /// Makes the transaction fail unless the znode is still the one with this `czxid`.
+    ///
+    /// Below feature level 7, the transaction fails with `Unimplemented`.
+    pub fn check_czxid(self, path: &str, czxid: Zxid) -> Self {
+        self.with(Op::require(path, Condition::Czxid(czxid)))
+    }
+
+    /// Makes the transaction fail if the znode has been set or recreated since it had this `mzxid`.
+    /// A version cannot show that, because it starts again with each new znode.
+    ///
+    /// Below feature level 7, the transaction fails with `Unimplemented`.
+    pub fn check_mzxid(self, path: &str, mzxid: Zxid) -> Self {
+        self.with(Op::require(path, Condition::Mzxid(mzxid)))
     }
 
     /// Adds an arbitrary operation.

@@ -7,7 +7,7 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use futures_util::{SinkExt, StreamExt};
-use otterkeeper_client::request::{Change, Op, Response};
+use otterkeeper_client::request::{CONDITIONS_LEVEL, Change, Op, Response};
 use otterkeeper_client::{
     Client, ClientError, ConnectOptions, ErrorKind, Reply, Request, SessionEvent, SessionId, Stat,
     Zxid,
@@ -189,7 +189,7 @@ async fn serve(stream: TcpStream, server: Server) {
         let mut response = answer(frame.request.clone(), &mut contender);
         if let Some(deleted) = &server.deleted {
             match (&frame.request, &mut response) {
-                (_, Response::Created { .. }) => sleep(CREATION).await,
+                (_, Response::Multi(_)) => sleep(CREATION).await,
                 (_, Response::Children { names, .. }) => {
                     names.push("other__lock__0000000000".into());
                 }
@@ -200,6 +200,10 @@ async fn serve(stream: TcpStream, server: Server) {
                 }
                 _ => {}
             }
+        }
+        if matches!(response, Response::Connected { .. }) {
+            let level = encode_server(&ServerFrame::Level(CONDITIONS_LEVEL));
+            let _ = socket.send(Message::Binary(level)).await;
         }
         let result = Ok(response);
         let reply = Reply {
@@ -228,11 +232,14 @@ fn answer(request: Request, contender: &mut String) -> Response {
             read_only: false,
         },
         Request::Once(once) => match once.change {
-            Change::One(Op::Create { path, .. }) => {
+            Change::All(ref ops) if let [_, Op::Create { path, .. }] = &ops[..] => {
                 let path = format!("{path}0000000001");
                 *contender = path.rsplit('/').next().unwrap_or_default().to_owned();
                 let stat = Some(stat);
-                Response::Created { path, stat }
+                Response::Multi(vec![
+                    Ok(Response::Checked),
+                    Ok(Response::Created { path, stat }),
+                ])
             }
             _ => Response::Deleted,
         },

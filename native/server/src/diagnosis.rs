@@ -233,7 +233,8 @@ fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Find
         let when = if level < OLDEST_LEVEL {
             "until it is raised, members newer than 0.2.0 refuse writes over HTTP, so"
         } else {
-            "once you are sure that you will not downgrade,"
+            "until it is raised, inherited ACLs, recipes and writes over HTTP can miss a concurrent \
+             change; once you are sure that you will not downgrade,"
         };
         let text = format!(
             "the cluster is at feature level {level}, and all members support level {newest}: {when} run `otterkeeper cluster raise-level`"

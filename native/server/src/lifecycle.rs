@@ -109,7 +109,7 @@ impl LifecycleDriver {
     }
 
     /// Whether the data directory is still at its path; `None` if that cannot be checked now.
-    pub(crate) async fn has_directory(&self) -> Option<bool> {
+    pub(crate) async fn has_directory(&self) -> Option<std::io::Result<bool>> {
         self.0.directory.is_in_place().await
     }
 

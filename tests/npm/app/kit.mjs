@@ -13,6 +13,22 @@ const forever =
     client.clock.sleep(Infinity, { signal });
 const own = (permissions) => [{ scheme: "auth", id: "", permissions }];
 
+simulated("a condition notices a recreated znode", async (client) => {
+  const create = async () => (await client.transaction([{ op: "create", path: "/a" }]))[0].stat;
+  const check = (condition) => client.transaction([{ op: "check", path: "/a", ...condition }]);
+  const old = await create();
+  await client.delete("/a");
+  const { czxid, mzxid } = await create();
+  for (const condition of [{ czxid: old.czxid }, { mzxid: old.mzxid }])
+    await assert.rejects(check(condition), { code: "BAD_VERSION", path: "/a", index: 0 });
+  await check({ mzxid });
+  await client.set("/a", "");
+  await check({ czxid });
+  await assert.rejects(check({ mzxid }), { code: "BAD_VERSION" });
+  for (const wrong of [{ czxid: undefined }, { mzxid: 4 }, { czxid, version: 1 }, { czxid, op: "delete" }])
+    await assert.rejects(check(wrong), TypeError);
+});
+
 simulated("znodes and transactions", async (client) => {
   await client.create("/a", "\ufeff수달");
   const { text, stat } = await client.get("/a");

@@ -121,10 +121,10 @@ simulated("a queue names the znode that an ACL refuses", async (a, _, cluster) =
   await fill(a, 1);
   await a.setAcl("/q/entries", world("cra"));
   await assert.rejects(a.take("/q", text), { code: "NO_AUTH", path: "/q/entries" });
+  await a.setAcl("/q/entries", world("cdra"));
   const blind = await cluster.connect({ acl: world("cd") });
   await assert.rejects(blind.take("/q", text), { code: "NO_AUTH", path: /taken/ });
   assert.deepEqual(await a.children("/q/taken", latest), []);
-  await a.setAcl("/q/entries", world("cdra"));
   await a.create("/q/failed", "", { acl: world("r") });
   const refused = a.take("/q", (job) => job.setAside());
   await assert.rejects(refused, { code: "NO_AUTH", path: "/q/failed/entries" });

@@ -228,6 +228,7 @@ pub(super) fn commands() -> Vec<LogCommand> {
         number: 6,
         ids: vec![identity()],
         request,
+        inherits: false,
     };
     let mut commands = vec![
         LogCommand::Init {

@@ -17,7 +17,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("config", "base members request"),
     // A client without sockets, and the recipes on it.
     ("client::config", "base"),
-    ("client", "base request wire"),
+    ("client", "base request service::path wire"),
     ("recipe", "base request service::path wire client"),
     // Consensus. It knows no znode.
     ("raft::halt", "base"),

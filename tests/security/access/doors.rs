@@ -62,11 +62,9 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("GET /api/v1/znodes/{*path}", Znodes),
     ("POST /api/v1/export", Znodes),
     ("PUT /api/v1/znodes", Znodes),
-    ("PUT /api/v1/znodes/", Znodes),
     ("PUT /api/v1/znodes/{*path}", Znodes),
     // Nobody can delete the root.
     ("DELETE /api/v1/znodes", Session),
-    ("DELETE /api/v1/znodes/", Session),
     ("DELETE /api/v1/znodes/{*path}", Znodes),
     ("PUT /api/v1/members/{id}", Administration),
     ("DELETE /api/v1/members/{id}", Administration),

@@ -97,6 +97,62 @@ fn an_etag_matches_neither_a_new_znode_nor_another_list() {
 }
 
 #[test]
+fn an_etag_from_before_feature_level_7_matches_nothing() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    let stat = znodes.send("PUT /a", "", "", 201).json()["stat"].take();
+    let old = format!("\"0.{}\"", stat["czxid"].as_str().unwrap());
+    znodes.send("PUT /a", &format!("If-Match: {old}"), "", 412);
+    znodes.send("DELETE /a", &format!("If-Match: {old}"), "", 412);
+    znodes.send("GET /a?wait=20s", &format!("If-None-Match: {old}"), "", 200);
+}
+
+#[test]
+fn the_etag_of_a_quotas_usage_follows_its_data() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    znodes.send("PUT /a", "", "", 201);
+    assert!(
+        otterkeeper(&["setquota", "-n", "9", "/a", "--server", znodes.0])
+            .status
+            .success()
+    );
+    let usage = || {
+        condition(
+            "",
+            &znodes.send("GET /zookeeper/quota/a/zookeeper_stats?raw", "", "", 200),
+        )
+    };
+    let before = usage();
+    znodes.send("PUT /a/b", "", "", 201);
+    assert_ne!(usage(), before);
+}
+
+#[test]
+fn an_empty_name_does_not_reach_the_parent_and_no_cache_keeps_a_znode() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    znodes.send("PUT /app", "", "kept", 201);
+    for line in ["PUT /app/", "PUT /app%2F", "DELETE /app/"] {
+        assert!(znodes.send(line, "", "", 400).body.contains("slash"));
+    }
+    assert_eq!(ask(znodes.0, "PUT /api/v1/znodes/", &[], b"lost").code, 405);
+    assert_eq!(znodes.send("GET /app/?raw", "", "", 200).body, "kept");
+    for (line, code) in [
+        ("GET /app", 200),
+        ("GET /app?children", 200),
+        ("GET /none", 404),
+    ] {
+        assert!(
+            znodes
+                .send(line, "", "", code)
+                .head
+                .contains("cache-control: no-store")
+        );
+    }
+}
+
+#[test]
 fn a_poll_misses_no_change() {
     let cluster = Cluster::start(1);
     let znodes = Znodes(&cluster.member(0).http);

@@ -19,7 +19,7 @@ event 1114 at 1900000us
 restart 3
 heal
 event 1438 at 2400000us
-digest 088ad6da3112ccd8
+digest e7db4db2c4fc081c
 "##;
 
 #[test]

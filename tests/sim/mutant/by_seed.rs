@@ -36,6 +36,7 @@ const IN_ANY_RUN: &[Flaw] = &[
     Flaw::ListsShownToAll,
     Flaw::EndsByAnotherClock,
     Flaw::CleansOnce,
+    Flaw::LateWritesRun,
 ];
 
 /// How many of the bugs that have a story the swarm must catch too.

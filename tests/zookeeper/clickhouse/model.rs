@@ -56,6 +56,7 @@ impl State {
             number: self.writes,
             ids: Vec::new(),
             request: WriteRequest::Multi(ops),
+            inherits: false,
         };
         (Index(OPENED.0 + self.writes), write)
     }

@@ -159,6 +159,14 @@ export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown 
       },
     };
   }
+  if ("czxid" in operation) {
+    const { path, czxid } = known(operation, conditionFields(operation, "czxid"));
+    return { Require: { path, condition: { Czxid: zxid("czxid", czxid) } } };
+  }
+  if ("mzxid" in operation) {
+    const { path, mzxid } = known(operation, conditionFields(operation, "mzxid"));
+    return { Require: { path, condition: { Mzxid: zxid("mzxid", mzxid) } } };
+  }
   const { op, path, version = -1 } = known(operation, FIELDS[operation.op] ?? "op path version");
   integer("version", version, -(2 ** 31));
   switch (operation.op) {
@@ -173,6 +181,17 @@ export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown 
     default:
       throw new TypeError(`unknown operation "${op}"`);
   }
+}
+
+/** Only a check takes a zxid, and then no other condition. */
+function conditionFields({ op }: { op: string }, name: string): string {
+  if (op !== "check") throw new TypeError(`${name} belongs in a check, before the ${op}`);
+  return `op path ${name}`;
+}
+
+function zxid(name: string, value: unknown): bigint {
+  if (typeof value === "bigint" && BigInt.asUintN(64, value) === value) return value;
+  throw new TypeError(`${name} must be a bigint from a stat`);
 }
 
 export function toError(failure: Failure, named: string): Error {

@@ -10,7 +10,7 @@ import { type Engine, type Report, checkPath } from "./wasm/engine.js";
 /** Timers stand still while the machine sleeps, so the clock is read at least this often. */
 const LONGEST_WAIT = 1000;
 const HEARTBEAT = '{"heartbeat":true}';
-const SOCKET_OPTIONS = "causes&heartbeat&early_pongs&parts&reply_cache";
+const SOCKET_OPTIONS = "causes&heartbeat&early_pongs&parts&reply_cache&level";
 const MESSAGE_TOO_BIG = 1009;
 /** A server would hang up on a much longer one. */
 const LONGEST_PATH = 1 << 20;

@@ -69,7 +69,10 @@ export type Operation =
   | ({ op: "create"; path: string; data?: Data } & ZnodeOptions)
   | { op: "set"; path: string; data: Data; version?: number }
   | { op: "setAcl"; path: string; acl: Acl[]; version?: number }
-  | { op: "delete" | "check"; path: string; version?: number };
+  | { op: "delete" | "check"; path: string; version?: number }
+  /** Unlike a version, these notice a recreated znode. They need feature level 7. */
+  | { op: "check"; path: string; czxid: bigint }
+  | { op: "check"; path: string; mzxid: bigint };
 
 export interface OperationResult {
   /** For a sequential znode, this includes its number. */

@@ -128,8 +128,12 @@ fn with<T>(does: impl FnOnce(&mut Session) -> T) -> T {
 
 fn input(handle: &ModelHandle, input: Input) {
     let mut outputs = Vec::new();
-    with(|session| {
-        session.client.handle(now(), input, &mut outputs);
+    with(|Session { client, .. }| match input {
+        // Below feature level 7, a read just before the write stands in for the condition.
+        Input::Call { id, request } if request.has_condition() => {
+            client.call_for_recipe(now(), id, request, &mut outputs);
+        }
+        input => client.handle(now(), input, &mut outputs),
     });
     for output in outputs {
         match output {
@@ -184,6 +188,7 @@ fn receive(handle: &ModelHandle, link: u64, message: &JsValue) {
         Some(ServerFrame::Reply { id: tag, reply }) => Input::Reply { link, tag, reply },
         Some(ServerFrame::Event(event)) => Input::Watch { link, event },
         Some(ServerFrame::ReplyCache(cache)) => Input::ReplyCache { link, cache },
+        Some(ServerFrame::Level(level)) => Input::Level { link, level },
         Some(ServerFrame::Bye(reason)) => {
             if reason == CloseReason::Leaderless {
                 set_outage(handle, true);

@@ -315,6 +315,8 @@ bugs! {
     WritesWithoutDirectory = "writes-without-directory",
     /// A member whose memory has failed its digest keeps serving.
     CorruptMemoryServes = "corrupt-memory-serves",
+    /// A leader runs a forwarded write without a session however late it arrives.
+    LateWritesRun = "late-writes-run",
 }
 
 impl Flaw {

@@ -77,7 +77,7 @@ impl Node {
                 Some(Ok(Decoded::ZnodeWrite(write))) => {
                     self.replica.machine.cost_of_ops(write.ops.all())
                 }
-                _ => self.replica.machine.cost_per_znode(),
+                _ => 1,
             };
             if cost >= HIGH_COST && self.announce(index, cost) {
                 self.applies_later = true;

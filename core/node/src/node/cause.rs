@@ -32,6 +32,8 @@ pub enum RefusalCause {
     AclTooLong,
     /// The request cannot be split, and would occupy a member for too long.
     TooMuchWork,
+    /// The write has a condition, which needs a higher feature level.
+    OldLevel,
 }
 
 impl RefusalCause {
@@ -47,6 +49,7 @@ impl RefusalCause {
             | Self::ReplyTooLong => Error::QuotaExceeded,
             Self::RateLimit | Self::Busy => Error::ThrottledOp,
             Self::Mirror => Error::NotReadOnly,
+            Self::OldLevel => Error::Unimplemented,
             Self::InheritedAcl | Self::AclTooLong => Error::InvalidAcl,
         }
     }
@@ -116,6 +119,8 @@ pub enum CloseCause {
     /// The leader changed before the client's membership change was applied, so its outcome is
     /// unknown.
     LeaderChanged,
+    /// A write without a session was not applied in time. It is in a log already, or never will be.
+    WriteTimedOut,
 }
 
 impl From<CloseCause> for CloseReason {
@@ -130,7 +135,9 @@ impl From<CloseCause> for CloseReason {
             CloseCause::ReadOnlyOver => Self::ReadOnlyOver,
             CloseCause::Refused => Self::Refused,
             CloseCause::Outage(outage) => outage.close_reason(),
-            CloseCause::Mirror | CloseCause::LeaderChanged => Self::Leaderless,
+            CloseCause::Mirror | CloseCause::LeaderChanged | CloseCause::WriteTimedOut => {
+                Self::Leaderless
+            }
         }
     }
 }

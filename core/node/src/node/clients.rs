@@ -44,12 +44,14 @@ use self::keepalive::Keepalive;
 use self::outages::Outages;
 use self::rates::Rates;
 use self::reply_queue::PendingReply;
+use self::sessionless::SessionlessWrites;
+pub use self::sessionless::WRITE_LIMIT;
 use self::stale_watches::StaleWatches;
 use self::tree_limit::TreeLimit;
 use super::access::Identities;
 use super::io::NodeOutput;
 use super::replica::Replica;
-use crate::base::id::{ConnId, Index, SessionId};
+use crate::base::id::{ConnId, Index, SessionId, Term};
 use crate::base::time::Time;
 use crate::config::NodeConfig;
 use crate::node::cause::CloseCause;
@@ -70,6 +72,7 @@ pub(super) struct Clients {
     serving: BTreeMap<SessionId, ConnId>,
     /// The connection that waits for each ticket.
     attaching: BTreeMap<u64, ConnId>,
+    sessionless: SessionlessWrites,
     /// Connections that are served reads only.
     read_only: BTreeSet<ConnId>,
     watches: Watches,
@@ -121,6 +124,7 @@ impl Clients {
             conns: BTreeMap::new(),
             serving: BTreeMap::new(),
             attaching: BTreeMap::new(),
+            sessionless: SessionlessWrites::default(),
             read_only: BTreeSet::new(),
             watches: Watches::new(),
             stale_watches: StaleWatches::default(),
@@ -160,6 +164,11 @@ impl Clients {
 
     pub(super) fn set_room(&mut self, is_left: bool) {
         self.only_deletes = !is_left;
+    }
+
+    /// Whether clients can renew their TTLs, as far as that depends on the whole cluster.
+    pub(super) fn accepts_renewals(&self, replica: &Replica) -> bool {
+        !self.only_deletes && replica.barred.is_none() && !replica.waits_for_old_locks()
     }
 
     pub(super) fn limit_tree(&mut self, bytes: u64) {
@@ -344,6 +353,7 @@ impl Clients {
         self.read_only.remove(&conn);
         self.outages.closed(conn, &client);
         self.attaching.retain(|_, waiting| *waiting != conn);
+        self.sessionless.end(conn);
         self.commands.forget(conn);
         self.held.forget(conn);
         self.held_events.remove(&conn);
@@ -356,7 +366,9 @@ impl Clients {
 
     /// Closes a connection.
     pub(super) fn close(&mut self, conn: ConnId, reason: CloseCause, replica: &mut Replica) {
-        if let Some(client) = self.conns.get(&conn) {
+        if !self.awaits_write(conn, reason)
+            && let Some(client) = self.conns.get(&conn)
+        {
             self.outages.count(client, reason);
             self.end_lease(conn, reason, replica);
             self.gone(conn);
@@ -365,7 +377,7 @@ impl Clients {
     }
 
     pub(super) fn close_all(&mut self, reason: CloseCause, replica: &mut Replica) {
-        while let Some(conn) = self.conns.keys().next().copied() {
+        for conn in Vec::from_iter(self.conns.keys().copied()) {
             self.close(conn, reason, replica);
         }
     }
@@ -375,12 +387,18 @@ impl Clients {
         while let Some(question) = self.held.overdue(replica.now) {
             self.server_identified(question, None, replica);
         }
+        self.time_out_writes(replica);
         let leader = replica.raft.leader();
         if leader.is_some() {
             self.keepalive.is_led(replica.now);
         }
         self.has_released = false;
         self.commands.flush(leader, replica);
+    }
+
+    /// A leader's heartbeat has arrived.
+    pub(super) fn note_heartbeat(&mut self, term: Term, round: u64, now: Time) {
+        self.commands.note_heartbeat(term, round, now);
     }
 
     /// Starts the stream of commands to the leader again, because some of it may have been lost.
@@ -403,6 +421,7 @@ impl Clients {
         let due = commands.min(self.held.deadline()).min(keepalive);
         let sweep = self.stale_watches.deadline(replica.now);
         due.min(sweep)
+            .min(self.sessionless.deadline())
             .min(self.backlogs.deadline())
             .min(self.outage_deadline(replica))
     }

@@ -146,6 +146,9 @@ impl Node {
         let replica = &mut self.replica;
         match message {
             PeerMessage::Raft(message) => {
+                if let RaftMessage::Heartbeat { term, round, .. } = message {
+                    self.clients.note_heartbeat(term, round, replica.now);
+                }
                 if let RaftMessage::Append { commit, .. } = message {
                     replica.lag.committed(commit, replica.now);
                     if replica.raft.is_log_full {

@@ -67,7 +67,7 @@ impl fmt::Display for Outage {
             Self::Yielded => "this cluster has yielded to another one",
             Self::AskingPeers => "this member has just started, and has yet to hear from the others",
             Self::CorruptMemory => "this member's data in memory is corrupt",
-            Self::LostDirectory => "this member's data directory is gone",
+            Self::LostDirectory => "this member's data directory is gone or unreachable",
             Self::OldLocks => {
                 "this restored or recovered cluster waits for 4/3 of session-max-ms, until clients \
                  of the lost one have given up their locks"

@@ -69,6 +69,12 @@ pub(crate) fn expanded_bytes<'a>(
     entries.saturating_mul(bytes.sum())
 }
 
+/// The bytes of a list's schemes and IDs.
+pub(crate) fn text_bytes(list: &[Acl]) -> usize {
+    let bytes = list.iter().map(|entry| entry.scheme.len() + entry.id.len());
+    bytes.sum()
+}
+
 /// Whether the list equals `[Acl::open()]`, which would take two allocations to build.
 pub(crate) fn is_open(list: &[Acl]) -> bool {
     matches!(list, [only] if is_open_entry(only.perms, &only.scheme, &only.id))

@@ -87,6 +87,10 @@ pub enum LogCommand {
         ids: Vec<Identity>,
         /// The request itself.
         request: WriteRequest,
+        /// Whether a create may ask for [its parent's ACL](Acl::inherited), or for
+        /// [another znode's](Acl::copied_from). Otherwise, those lists are invalid.
+        #[serde(skip)]
+        inherits: bool,
     },
     /// Ends the given sessions, except those that were attached to another connection meanwhile.
     Expire {
@@ -166,6 +170,8 @@ pub enum LogCommand {
         op: Op,
         /// The only znode that it may replace or delete.
         expected: Option<Expected>,
+        /// As for `Write`.
+        inherits: bool,
     },
 }
 
@@ -320,7 +326,11 @@ impl WriteRequest {
         }
     }
 
-    /// Whether it has an operation that ZooKeeper lacks.
+    pub(crate) fn has_condition(&self) -> bool {
+        self.operations().iter().any(Op::is_condition)
+    }
+
+    /// Whether it has one of ClickHouse Keeper's operations.
     pub(crate) fn has_extension(&self) -> bool {
         self.operations().iter().any(Op::is_extension)
     }
@@ -405,7 +415,8 @@ pub struct Change {
     pub kind: EventKind,
     /// The path of the changed znode.
     pub path: String,
-    /// The znode's access control list at that moment: only clients that may read the znode are
-    /// notified. `None` if all clients may.
+    /// The znode's access control list at that moment. `None` if all clients may read it.
     pub acl: Option<Arc<[Acl]>>,
+    /// The same for the parent of a deleted znode. Other changes have `None`.
+    pub parent_acl: Option<Arc<[Acl]>>,
 }

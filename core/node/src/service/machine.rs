@@ -86,7 +86,8 @@ pub(crate) struct Constants {
 
 /// A client's write, in each form that a log entry can give it.
 enum Write<'a> {
-    Plain(&'a WriteRequest),
+    /// A request, and whether its creates may inherit.
+    Plain(&'a WriteRequest, bool),
     /// Operations borrowed from the log, and memory for the path of their first change.
     Borrowed(&'a ZnodeWrite<'a>, String),
 }
@@ -198,21 +199,25 @@ impl Machine {
                 number,
                 ref ids,
                 ref request,
+                inherits,
             } => {
-                let attachment = (session, epoch, number);
-                self.write(moment, attachment, ids, Write::Plain(request), changes)
+                let (attachment, write) =
+                    ((session, epoch, number), Write::Plain(request, inherits));
+                self.write(moment, attachment, ids, write, changes)
             }
             &LogCommand::SessionlessWrite {
                 origin,
                 ref ids,
                 ref op,
                 expected,
+                inherits,
             } => {
                 if !self.sessions.take_ticket(origin) {
                     return Applied::Nothing;
                 }
                 let op = self.expecting(op.clone(), expected);
-                let result = self.transaction(moment, SessionId(0), ids, changes).op(&op);
+                let transaction = self.transaction(moment, SessionId(0), ids, changes);
+                let result = transaction.inheriting(inherits).op(&op);
                 Applied::WroteSessionless { origin, result }
             }
             &LogCommand::RaiseLevel { level } => {
@@ -294,6 +299,12 @@ impl Machine {
     #[must_use]
     pub fn accepts_sessionless_writes(&self) -> bool {
         self.features() >= SESSIONLESS_LEVEL
+    }
+
+    /// Whether the log may have conditions, and creates that inherit their ACL.
+    #[must_use]
+    pub fn has_conditions(&self) -> bool {
+        self.features() >= request::CONDITIONS_LEVEL
     }
 
     /// Gives an operation the wrong version if its znode is not the expected one. It then fails
@@ -611,34 +622,38 @@ impl Machine {
         }
         let result = match write {
             Write::Borrowed(write, spare) => self.once(session, write.once, |machine| {
-                let mut transaction = machine.transaction(moment, session, ids, changes);
+                let transaction = machine.transaction(moment, session, ids, changes);
+                let mut transaction = transaction.inheriting(write.inherits);
                 transaction.spare = spare;
                 match &write.ops {
                     ZnodeOps::One(op) => transaction.znode_op(op),
                     ZnodeOps::Multi(ops) => Ok(transaction.znode_multi(ops)),
                 }
             }),
-            Write::Plain(WriteRequest::Op(op)) => {
-                self.transaction(moment, session, ids, changes).op(op)
+            Write::Plain(WriteRequest::Op(op), inherits) => {
+                let transaction = self.transaction(moment, session, ids, changes);
+                transaction.inheriting(inherits).op(op)
             }
-            Write::Plain(WriteRequest::Multi(ops)) => {
-                Ok(self.transaction(moment, session, ids, changes).multi(ops))
+            Write::Plain(WriteRequest::Multi(ops), inherits) => {
+                let transaction = self.transaction(moment, session, ids, changes);
+                Ok(transaction.inheriting(inherits).multi(ops))
             }
-            Write::Plain(WriteRequest::Once(once)) => {
+            Write::Plain(WriteRequest::Once(once), inherits) => {
                 let (number, answered) = (once.number, once.answered);
                 self.once(session, Some(Numbers { number, answered }), |machine| {
                     let transaction = machine.transaction(moment, session, ids, changes);
+                    let transaction = transaction.inheriting(inherits);
                     match &once.change {
                         request::Change::One(op) => transaction.op(op),
                         request::Change::All(ops) => Ok(transaction.multi(ops)),
                     }
                 })
             }
-            Write::Plain(WriteRequest::Close) => {
+            Write::Plain(WriteRequest::Close, _) => {
                 self.end(moment, session, changes);
                 Ok(Response::Closed)
             }
-            Write::Plain(WriteRequest::Reconfig(request)) => {
+            Write::Plain(WriteRequest::Reconfig(request), _) => {
                 let asker = Asker::Client {
                     session,
                     epoch,

@@ -12,16 +12,17 @@ use crate::base::hash;
 use crate::base::id::SessionId;
 use crate::base::map::{self, Key, Map};
 use crate::config::Flaw;
-use crate::request::Acl;
+use crate::request::{Acl, Error, Identity};
 use crate::service::acl;
 use crate::service::path;
-use crate::service::quota::{self, Limits, Usage};
+use crate::service::quota::{self, Usage};
 
 mod acls;
 mod block;
 mod guesses;
 mod large;
 mod loader;
+mod quotas;
 pub(crate) mod record;
 #[cfg(test)]
 mod tests;
@@ -72,7 +73,8 @@ pub struct Tree {
     acls: Acls,
     /// The number of znodes that hold limits of a quota.
     quotas: u64,
-    /// TTL znodes ordered by their expiry time, followed by containers.
+    /// The znodes that [may expire](Facts::may_expire): those with a TTL ordered by its end,
+    /// followed by containers.
     expirables: Map<Owned>,
     /// How many of them were ever added here. Members do not agree on this.
     expirables_added: u64,
@@ -84,7 +86,8 @@ pub struct Tree {
     hashed_bytes: u64,
     /// The bytes of all records.
     record_bytes: u64,
-    /// About how much memory `ephemerals` and `expirables` need.
+    /// How many znodes are not persistent, and about how much memory their indexes may need.
+    indexed: u64,
     index_bytes: u64,
     /// A scratch buffer in which a record is assembled for hashing. It is empty between changes.
     buffer: Vec<u8>,
@@ -117,6 +120,7 @@ impl Tree {
             digest: 0,
             hashed_bytes: 0,
             record_bytes: 0,
+            indexed: 0,
             index_bytes: 0,
             buffer: Vec::new(),
             extremes: Extremes::default(),
@@ -256,12 +260,6 @@ impl Tree {
         self.hashed_bytes
     }
 
-    /// Whether any subtree has a quota.
-    #[must_use]
-    pub const fn has_quotas(&self) -> bool {
-        self.quotas != 0
-    }
-
     /// The contents of the subtree at `path`. This costs as much as [`Tree::count_below`].
     #[must_use]
     pub fn usage(&self, path: &str) -> Usage {
@@ -273,29 +271,6 @@ impl Tree {
         }
     }
 
-    /// All znodes below the one at `path`. The znodes of one depth are adjacent, so each depth is
-    /// one range.
-    fn below<'a>(&'a self, path: &'a str) -> impl Iterator<Item = Znode<'a>> {
-        let top = path::depth(path) as u64;
-        let level = move |depth| {
-            let mut level = self.level(path, depth, "").peekable();
-            level.peek().is_some().then_some(level)
-        };
-        (top + 1..).map_while(level).flatten()
-    }
-
-    /// All quotas: the subtree, its limits and its usage.
-    pub fn quotas(&self) -> impl Iterator<Item = (&str, Limits, Usage)> {
-        let all = self.has_quotas().then(|| self.below(path::QUOTA));
-        all.into_iter().flatten().filter_map(|znode| {
-            let subtree = quota::of_limits(znode.path())?;
-            let stats = self.get(&quota::stats_path(subtree))?;
-            let used = Usage::parse(stats.data().unwrap_or_default());
-            let limits = Limits::parse(znode.data().unwrap_or_default());
-            Some((subtree, limits, used))
-        })
-    }
-
     /// The number of ephemeral znodes.
     #[must_use]
     pub const fn ephemeral_count(&self) -> u64 {
@@ -304,8 +279,7 @@ impl Tree {
 
     /// About the memory of a list of all ephemeral znodes.
     pub(crate) fn ephemeral_bytes(&self) -> u64 {
-        let indexed = self.ephemeral_count() + self.expirable_count();
-        self.index_bytes / indexed.max(1) * self.ephemeral_count()
+        self.index_bytes / self.indexed.max(1) * self.ephemeral_count()
     }
 
     /// The number of a session's ephemeral znodes.
@@ -381,6 +355,16 @@ impl Tree {
         self.acls.number(list)
     }
 
+    /// The number of the list that a client's new znode inherits from a parent with this one.
+    pub(crate) fn inherited_acl(&mut self, parent: u32, ids: &[Identity]) -> Result<u32, Error> {
+        self.acls.inherited(parent, ids)
+    }
+
+    /// The entries of all lists that inheritance has read so far. Members do not agree on this.
+    pub(crate) const fn inherited_entries(&self) -> u64 {
+        self.acls.inherited_entries
+    }
+
     /// Removes the access control lists that no znode has. A transaction can only be undone before
     /// this.
     pub(crate) fn sweep_acls(&mut self) {
@@ -452,11 +436,8 @@ impl Tree {
 
     /// Changes the znode that `find` has found at `place`, but not its access control list.
     pub(crate) fn change(&mut self, place: ZnodePosition, facts: &Facts, edit: Edit<'_>) {
-        if matches!(
-            (facts.lifetime(), edit),
-            (Lifetime::Ttl(_), Edit::Data { .. })
-        ) {
-            self.renew_ttl(place, facts);
+        if matches!(facts.lifetime(), Lifetime::Container | Lifetime::Ttl(_)) {
+            self.update_expirable(place, facts);
         }
         let (slot, buffer) = (place.slot, &mut self.buffer);
         let (before, after, outgrown) = self.znodes.blocks.update(place.block, |block| {
@@ -504,12 +485,23 @@ impl Tree {
         }
     }
 
-    fn renew_ttl(&mut self, place: ZnodePosition, new: &Facts) {
-        if let Some(znode) = self.znodes.at(place) {
-            let path = znode.to_path();
-            self.expirables
-                .remove(key_at(znode.open().0.index_key(), &path));
-            self.expirables.insert(Owned::new(new.index_key(), &path));
+    /// Updates the index for a container, or a znode with a TTL, that is about to get these facts.
+    fn update_expirable(&mut self, place: ZnodePosition, new: &Facts) {
+        let Some(znode) = self.znodes.at(place) else {
+            return;
+        };
+        let key = |facts: &Facts| facts.may_expire().then(|| facts.index_key());
+        let (before, after) = (key(&znode.open().0), key(new));
+        if before == after {
+            return;
+        }
+        let path = znode.to_path();
+        if let Some(before) = before {
+            self.expirables.remove(key_at(before, &path));
+        }
+        if let Some(after) = after {
+            self.expirables.insert(Owned::new(after, &path));
+            self.expirables_added += u64::from(before.is_none());
         }
     }
 
@@ -523,11 +515,19 @@ impl Tree {
     }
 
     pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
-        if let Some(list) = self.list(facts.lifetime()) {
-            list.insert(Owned::new(facts.index_key(), record.path()));
-            self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
-            self.expirables_added += u64::from(!matches!(facts.lifetime(), Lifetime::Ephemeral(_)));
+        let owned = || Owned::new(facts.index_key(), record.path());
+        match facts.lifetime() {
+            Lifetime::Persistent => return,
+            Lifetime::Ephemeral(_) => drop(self.ephemerals.insert(owned())),
+            _ if facts.may_expire() => {
+                self.expirables.insert(owned());
+                self.expirables_added += 1;
+            }
+            _ => {}
         }
+        // A znode that cannot expire yet counts too, so that deleting its children frees memory.
+        self.indexed += 1;
+        self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
     }
 
     /// Removes the record of `path`.
@@ -539,6 +539,7 @@ impl Tree {
         self.znodes.remove(place, data_len);
         if let Some(list) = self.list(facts.lifetime()) {
             list.remove(key_at(facts.index_key(), path));
+            self.indexed -= 1;
             self.index_bytes = self
                 .index_bytes
                 .saturating_sub(PER_INDEX_ENTRY + path.len() as u64);
@@ -562,15 +563,15 @@ impl Tree {
     /// The number of containers and of znodes with a time to live.
     #[must_use]
     pub const fn expirable_count(&self) -> u64 {
-        self.expirables.len() as u64
+        self.indexed - self.ephemeral_count()
     }
 
-    /// Grows with each container or znode with a time to live. Only differences have a meaning.
+    /// Grows whenever a znode becomes able to expire. Only differences have a meaning.
     pub(crate) const fn expirables_added(&self) -> u64 {
         self.expirables_added
     }
 
-    /// Containers and znodes with a time to live, from a key on.
+    /// The znodes that may expire, from a key on.
     pub(crate) fn expirables(&self, from: Key<'_>) -> impl Iterator<Item = &Owned> {
         self.expirables.range(from)
     }

@@ -10,7 +10,7 @@ use core::{iter, str};
 
 use crate::base::id::{ConnId, Index};
 use crate::base::map::{Item, Key, Map};
-use crate::request::{EventKind, ReadKind, WatchEvent, WatchKind, WatchMode};
+use crate::request::{Acl, EventKind, ReadKind, WatchEvent, WatchKind, WatchMode};
 use crate::service::command::Change;
 use crate::service::path;
 
@@ -268,6 +268,20 @@ impl Watches {
 }
 
 impl Change {
+    /// Whether a client is notified. As in ZooKeeper, it must be allowed to read the znode. Our own
+    /// protocols also report a deletion to those who may list the parent, or a cache would keep a
+    /// znode that was protected first.
+    pub(crate) fn is_visible(
+        &self,
+        is_zookeeper: bool,
+        mut may_read: impl FnMut(&Arc<[Acl]>) -> bool,
+    ) -> bool {
+        self.acl.as_ref().is_none_or(&mut may_read)
+            || self.kind == EventKind::NodeDeleted
+                && !is_zookeeper
+                && self.parent_acl.as_ref().is_none_or(may_read)
+    }
+
     /// The event of this change in the entry at `zxid`.
     pub(crate) fn event(&self, zxid: Index) -> WatchEvent {
         let (kind, path) = (self.kind, self.path.clone());
@@ -332,6 +346,7 @@ mod tests {
                 kind,
                 path: path.into(),
                 acl: None,
+                parent_acl: None,
             };
             all.fire(&change, Index(7), &mut |conn, event| {
                 assert_eq!(event.zxid, Index(7));

@@ -9,7 +9,7 @@ use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use crate::base::id::{Index, SessionId};
-use crate::request::{Acl, CreateMode, Op};
+use crate::request::{Acl, Condition, CreateMode, Op};
 use crate::service::acl;
 
 /// A write to znodes, as stored in the log.
@@ -21,6 +21,7 @@ pub(crate) struct ZnodeWrite<'a> {
     pub(crate) ids: &'a [u8],
     pub(crate) once: Option<Numbers>,
     pub(crate) ops: ZnodeOps<'a>,
+    pub(crate) inherits: bool,
 }
 
 /// A `Once` without its change.
@@ -65,6 +66,10 @@ pub(crate) enum ZnodeOp<'a> {
         path: &'a str,
         version: i32,
     },
+    Require {
+        path: &'a str,
+        condition: Condition,
+    },
     #[serde(skip)]
     CreateIfNotExists {
         path: &'a str,
@@ -87,10 +92,11 @@ pub(crate) enum ZnodeOp<'a> {
     Invalid,
 }
 
-/// The ACL of a create. Most are open, which takes no allocation to decode or to check.
+/// The ACL of a create. Most are open or inherited, which takes no allocation to decode.
 #[derive(PartialEq, Debug)]
 pub(crate) enum AskedAcl<'a> {
     Open,
+    Inherited,
     Other(Cow<'a, [Acl]>),
 }
 
@@ -104,6 +110,21 @@ impl<'a> ZnodeOps<'a> {
 }
 
 impl ZnodeOp<'_> {
+    pub(crate) const fn path(&self) -> &str {
+        match self {
+            Self::Create { path, .. }
+            | Self::Delete { path, .. }
+            | Self::SetData { path, .. }
+            | Self::SetAcl { path, .. }
+            | Self::Check { path, .. }
+            | Self::Require { path, .. }
+            | Self::CreateIfNotExists { path, .. }
+            | Self::CheckNotExists { path, .. }
+            | Self::RemoveRecursive { path, .. } => path,
+            Self::Invalid => "",
+        }
+    }
+
     /// The path, if the operation changes its parent too.
     pub(crate) const fn child(&self) -> Option<&str> {
         match self {
@@ -159,6 +180,10 @@ impl<'a> From<&'a Op> for ZnodeOp<'a> {
                 version: *version,
             },
             &Op::Check { ref path, version } => Self::Check { path, version },
+            &Op::Require {
+                ref path,
+                condition,
+            } => Self::Require { path, condition },
             Op::CreateIfNotExists {
                 path,
                 data,
@@ -181,10 +206,20 @@ impl<'a> From<&'a Op> for ZnodeOp<'a> {
 
 impl<'a> AskedAcl<'a> {
     pub(crate) fn of(list: &'a [Acl]) -> Self {
-        if acl::is_open(list) {
-            Self::Open
+        match list {
+            [only] if let Some(asked) = Self::of_single(only.perms, &only.scheme, &only.id) => {
+                asked
+            }
+            _ => Self::Other(list.into()),
+        }
+    }
+
+    /// The meaning of a list with only this entry, if it has a variant of its own.
+    fn of_single(perms: u32, scheme: &str, id: &str) -> Option<Self> {
+        if Acl::is_parent_marker(perms, scheme, id) {
+            Some(Self::Inherited)
         } else {
-            Self::Other(list.into())
+            acl::is_open_entry(perms, scheme, id).then_some(Self::Open)
         }
     }
 }
@@ -208,8 +243,8 @@ impl<'de> Visitor<'de> for AclVisitor {
         let is_single = entries.size_hint() == Some(1);
         let mut list = Vec::new();
         while let Some((perms, scheme, id)) = entries.next_element::<(u32, &str, &str)>()? {
-            if is_single && acl::is_open_entry(perms, scheme, id) {
-                return Ok(AskedAcl::Open);
+            if is_single && let Some(asked) = AskedAcl::of_single(perms, scheme, id) {
+                return Ok(asked);
             }
             let (scheme, id) = (scheme.into(), id.into());
             list.push(Acl { perms, scheme, id });

@@ -1,6 +1,7 @@
 //! The encoding of the commands in the log. Each is written in the oldest version that has it, so
 //! that members of an earlier release can read it.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::slice;
 
@@ -8,9 +9,10 @@ use bytes::Bytes;
 use otterkeeper_protocol::wire::modifier::{self, Modifier};
 use serde::{Deserialize, Serialize};
 
-use super::codec::{decoded, encoded};
+use super::codec::{decoded, encode, encoded};
 use super::{WireError, format};
-use crate::base::id::SessionId;
+use crate::base::id::{Index, SessionId, Term};
+use crate::base::time::Span;
 use crate::config::FEATURE_LEVEL;
 use crate::request::{Expected, Identity, Op};
 use crate::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
@@ -20,7 +22,7 @@ use crate::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 enum Version2 {
     RaiseLevel(u32),
     /// A `LogCommand::Write`, and the modifiers of its operations.
-    ExtendedWrite(LogCommand, Vec<Modifier>),
+    ExtendedWrite(Box<LogCommand>, Vec<Modifier>),
 }
 
 /// The commands that version 3 adds.
@@ -47,15 +49,69 @@ const VERSION_4: format::Format = format::Format {
     ..format::COMMAND
 };
 
+/// The commands that version 5 adds. Their creates may inherit, and they may have conditions.
+#[derive(Serialize, Deserialize)]
+enum Version5 {
+    Write(SessionId, Index, u64, Vec<Identity>, WriteRequest),
+    SessionlessWrite(Origin, Vec<Identity>, Op, Option<Expected>),
+    /// Precedes a forwarded command. The leader removes it, so no log has it.
+    Deadline(Deadline),
+}
+
+pub(super) const VERSION_5: format::Format = format::Format {
+    version: 5,
+    ..format::COMMAND
+};
+/// The version and the variant index of `Version5::Deadline`.
+const DEADLINE: [u8; 2] = [VERSION_5.version, 2];
+
+/// When a forwarded command is too late for the log. It counts from one of the leader's heartbeats,
+/// so the clocks need not agree.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Deadline {
+    pub(crate) term: Term,
+    pub(crate) round: u64,
+    pub(crate) after: Span,
+}
+
+/// A command as it is forwarded with a deadline.
+pub(crate) fn with_deadline(command: &[u8], deadline: Deadline) -> Bytes {
+    let mut bytes = Vec::new();
+    encode(VERSION_5, &Version5::Deadline(deadline), &mut bytes);
+    [&bytes, command].concat().into()
+}
+
+/// Separates a forwarded command from its deadline, if it has one.
+pub(crate) fn split_deadline(forwarded: Bytes) -> (Bytes, Option<Deadline>) {
+    match forwarded
+        .strip_prefix(&DEADLINE)
+        .map(postcard::take_from_bytes)
+    {
+        Some(Ok((deadline, command))) => (forwarded.slice_ref(command), Some(deadline)),
+        _ => (forwarded, None),
+    }
+}
+
 /// A command, as the payload of a log entry.
 #[must_use]
 pub fn encode_log_command(command: &LogCommand) -> Bytes {
     let stored = match *command {
         LogCommand::RaiseLevel { level } => Version2::RaiseLevel(level),
+        LogCommand::Write {
+            session,
+            epoch,
+            number,
+            ref ids,
+            ref request,
+            inherits: true,
+        } => {
+            let write = Version5::Write(session, epoch, number, ids.clone(), request.clone());
+            return encoded(VERSION_5, &write);
+        }
         LogCommand::Write { ref request, .. } if request.has_extension() => {
             let mut write = command.clone();
             let modifiers = modified_ops(&mut write).map(modifier::split_ops);
-            Version2::ExtendedWrite(write, modifiers.unwrap_or_default())
+            Version2::ExtendedWrite(write.into(), modifiers.unwrap_or_default())
         }
         LogCommand::EndSession {
             origin,
@@ -78,9 +134,20 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
             ref ids,
             ref op,
             expected,
+            inherits,
         } => {
-            let write = Version4::SessionlessWrite(origin, ids.clone(), op.clone(), expected);
-            return encoded(VERSION_4, &write);
+            let (ids, op) = (ids.clone(), op.clone());
+            return if inherits {
+                encoded(
+                    VERSION_5,
+                    &Version5::SessionlessWrite(origin, ids, op, expected),
+                )
+            } else {
+                encoded(
+                    VERSION_4,
+                    &Version4::SessionlessWrite(origin, ids, op, expected),
+                )
+            };
         }
         _ => return encoded(format::COMMAND, command),
     };
@@ -92,6 +159,35 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
 /// # Errors
 /// If the bytes are not a command, or raise the feature level beyond what this version supports.
 pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
+    match decoded(VERSION_5, bytes) {
+        Ok(Version5::Write(session, epoch, number, ids, request)) => Ok(LogCommand::Write {
+            session,
+            epoch,
+            number,
+            ids,
+            request,
+            inherits: true,
+        }),
+        Ok(Version5::SessionlessWrite(origin, ids, op, expected)) => {
+            Ok(LogCommand::SessionlessWrite {
+                origin,
+                ids,
+                op,
+                expected,
+                inherits: true,
+            })
+        }
+        _ => match decode_older(bytes)? {
+            command if command.operations().iter().any(Op::is_condition) => {
+                Err(WireError::Malformed)
+            }
+            command => Ok(command),
+        },
+    }
+}
+
+/// Reads the versions before 5.
+fn decode_older(bytes: &[u8]) -> Result<LogCommand, WireError> {
     if let Ok(Version3::EndSession(origin, session, at_once)) = decoded(VERSION_3, bytes) {
         return Ok(LogCommand::EndSession {
             origin,
@@ -110,6 +206,7 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
                 ids,
                 op,
                 expected,
+                inherits: false,
             });
         }
         Err(_) => {}
@@ -123,7 +220,7 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
         }
         Ok(Version2::ExtendedWrite(mut write, modifiers)) => {
             let joined = modified_ops(&mut write).map(|ops| modifier::join_ops(ops, &modifiers));
-            joined.map(|()| write)
+            joined.map(|()| *write)
         }
         _ => None,
     };

@@ -30,8 +30,9 @@ use self::shape::Cursor;
 use super::client::ServerFrame;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    Acl, Change, CloseReason, Connect, CreateMode, Error, List, Once, Op, Read, ReadKind, Reconfig,
-    Reply, Request, Response, SetWatches, Subject, WatchCursor, WatchEvent, WatchKind, WatchMode,
+    Acl, Change, CloseReason, Condition, Connect, CreateMode, Error, List, Once, Op, Read,
+    ReadKind, Reconfig, Reply, Request, Response, SetWatches, Subject, WatchCursor, WatchEvent,
+    WatchKind, WatchMode,
 };
 
 mod answer;
@@ -293,6 +294,14 @@ pub fn with_cursor(text: &str, cursor: WatchCursor) -> String {
     format!(r#"{fields},"cursor":"{cursor}"}}"#)
 }
 
+/// Adds the cluster's feature level to an encoded reply.
+#[doc(hidden)]
+#[must_use]
+pub fn with_level(text: &str, level: u32) -> String {
+    let fields = text.strip_suffix('}').unwrap_or(text);
+    format!(r#"{fields},"feature_level":{level}}}"#)
+}
+
 /// Writes the reason for which the server closes the connection.
 #[must_use]
 pub fn encode_bye(reason: CloseReason) -> String {
@@ -504,12 +513,29 @@ fn op(fields: &mut Fields) -> Result<Op, String> {
             acl: fields.acl.take().ok_or("set_acl needs an acl")?,
             version: version(fields),
         },
-        Some(OpName::Check) => Op::Check {
-            path: path(fields)?,
-            version: version(fields),
-        },
+        Some(OpName::Check) => check(fields)?,
         _ => return Err("a multi can contain only create, delete, set, set_acl and check".into()),
     })
+}
+
+fn check(fields: &mut Fields) -> Result<Op, String> {
+    let path = path(fields)?;
+    let may_delete = fields.may_delete_children.take_if(|is_wanted| *is_wanted);
+    let conditions = [
+        fields.czxid.take().map(Index::from).map(Condition::Czxid),
+        fields.mzxid.take().map(Index::from).map(Condition::Mzxid),
+        fields.pzxid.take().map(Index::from).map(Condition::Pzxid),
+        may_delete.map(|_| Condition::MayDeleteChildren),
+    ];
+    let mut conditions = conditions.into_iter().flatten();
+    match (conditions.next(), conditions.next(), version(fields)) {
+        (None, _, version) => Ok(Op::Check { path, version }),
+        (Some(condition), None, -1) => Ok(Op::Require { path, condition }),
+        _ => Err(
+            "a check takes one condition, such as a version or an mzxid: add a check for each"
+                .into(),
+        ),
+    }
 }
 
 fn read(fields: &mut Fields) -> Result<Read, String> {
@@ -648,6 +674,16 @@ fn op_fields(op: &Op) -> Fields {
             version: any(*version),
             ..fields_at(OpName::Check, path)
         },
+        Op::Require { path, condition } => {
+            let mut fields = fields_at(OpName::Check, path);
+            match *condition {
+                Condition::Czxid(zxid) => fields.czxid = Some(Decimal(zxid.0)),
+                Condition::Mzxid(zxid) => fields.mzxid = Some(Decimal(zxid.0)),
+                Condition::Pzxid(zxid) => fields.pzxid = Some(Decimal(zxid.0)),
+                Condition::MayDeleteChildren => fields.may_delete_children = Some(true),
+            }
+            fields
+        }
         // Frames have no name for these, so a server would refuse the request.
         Op::CreateIfNotExists { .. }
         | Op::CheckNotExists { .. }

@@ -10,7 +10,8 @@ use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 use postcard::ser_flavors::Size;
 
-use super::codec::{append, body};
+use super::codec::append;
+use super::command::VERSION_5;
 use super::{format, put};
 use crate::base::id::{Index, SessionId};
 use crate::base::varint::Reader;
@@ -18,9 +19,11 @@ use crate::request::Identity;
 use crate::service::command::WriteRequest;
 use crate::service::znode_write::{Numbers, ZnodeOp, ZnodeOps, ZnodeWrite};
 
-/// The variant indexes of `LogCommand::Write`, `WriteRequest::Op`, `WriteRequest::Once`,
-/// `Op::Create` and `Op::Delete`, which postcard writes first.
-const WRITE: u8 = 3;
+/// The version and the variant index of a `LogCommand::Write`, and of one that inherits.
+const WRITE: [u8; 2] = [format::COMMAND.version, 3];
+const INHERITING_WRITE: [u8; 2] = [VERSION_5.version, 0];
+/// The variant indexes of `WriteRequest::Op`, `WriteRequest::Once`, `Op::Create` and `Op::Delete`,
+/// which postcard writes first.
 const OP: u8 = 0;
 const ONCE: u8 = 4;
 const CREATE: u8 = 0;
@@ -45,7 +48,9 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     };
     // A new ACL fires no watch, so `explain` learns of it only from the whole command.
     let sets_acl = |op: &ZnodeOp<'_>| matches!(op, ZnodeOp::SetAcl { .. });
-    if ops.all().iter().any(sets_acl) {
+    let inherits = bytes.starts_with(&INHERITING_WRITE);
+    let is_too_new = |op: &ZnodeOp<'_>| !inherits && matches!(op, ZnodeOp::Require { .. });
+    if ops.all().iter().any(|op| sets_acl(op) || is_too_new(op)) {
         return None;
     }
     Some(ZnodeWrite {
@@ -55,6 +60,7 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
         ids,
         once,
         ops,
+        inherits,
     })
 }
 
@@ -71,10 +77,10 @@ pub(crate) fn written_path(bytes: &[u8]) -> Option<(&str, bool)> {
 /// The numbers that identify a write, its encoded identities, and its encoded request.
 #[inline]
 fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
-    let mut reader = Reader(body(format::COMMAND, bytes).ok()?);
-    if reader.number()? != u64::from(WRITE) {
+    let (&(WRITE | INHERITING_WRITE), body) = bytes.split_first_chunk()? else {
         return None;
-    }
+    };
+    let mut reader = Reader(body);
     let (session, epoch, number) = (reader.number()?, reader.number()?, reader.number()?);
     let from_ids = reader.0;
     // Each identity has two strings.
@@ -111,11 +117,13 @@ pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
 
 /// Encodes a `LogCommand::Write` at the end of `room`, and splits it off. Commands that follow each
 /// other share their memory: they also leave the log one after another. `ids` are the encoded
-/// identities of the client. The request must have no extension.
+/// identities of the client. The request must have no extension, and no condition unless it
+/// `inherits`.
 pub(crate) fn encode_write(
     (session, epoch, number): (SessionId, Index, u64),
     ids: &[u8],
     request: &WriteRequest,
+    inherits: bool,
     room: &mut BytesMut,
 ) -> Bytes {
     // A buffer that had to grow would double, and the log would hold twice what the budget counts.
@@ -130,7 +138,7 @@ pub(crate) fn encode_write(
         let shared = (SHARED_BY * bytes).next_power_of_two();
         *room = BytesMut::with_capacity(shared.max(SHARED_BYTES));
     }
-    put([u64::from(format::COMMAND.version), WRITE.into()], room);
+    room.extend_from_slice(if inherits { &INHERITING_WRITE } else { &WRITE });
     put([session.0, epoch.0, number], room);
     room.extend_from_slice(ids);
     append(request, room);
@@ -144,7 +152,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::request::{Acl, Change, CreateMode, Once, Op};
+    use crate::request::{Acl, Change, Condition, CreateMode, Once, Op};
     use crate::service::command::LogCommand;
     use crate::wire::{decode_log_command, encode_log_command};
 
@@ -157,7 +165,9 @@ mod tests {
         };
         let acls = || {
             proptest::collection::vec(
-                prop::sample::select(vec![Acl::open(), reader.clone()]),
+                prop::sample::select(
+                    [vec![Acl::open(), reader.clone()], Acl::inherited()].concat(),
+                ),
                 0..3,
             )
         };
@@ -186,6 +196,8 @@ mod tests {
                 }
             }),
             ("/\\PC{0,20}", any::<i32>()).prop_map(|(path, version)| Op::Check { path, version }),
+            ("/\\PC{0,20}", any::<u64>())
+                .prop_map(|(path, zxid)| Op::require(path, Condition::Mzxid(Index(zxid)))),
         ]
     }
 
@@ -220,7 +232,7 @@ mod tests {
             for number in 0..500 {
                 let (start, free) = (room.as_ptr(), room.capacity());
                 let id = (SessionId(1), Index(1), number);
-                let command = encode_write(id, &[0], &request, &mut room);
+                let command = encode_write(id, &[0], &request, false, &mut room);
                 used += command.len();
                 if command.as_ptr() != start {
                     abandoned += free;
@@ -237,7 +249,7 @@ mod tests {
         fn borrowed_and_owned_commands_have_the_same_bytes(
             change in changes(),
             once in any::<Option<(u64, u64)>>(),
-            number in any::<u64>(),
+            (number, inherits) in any::<(u64, bool)>(),
             names in proptest::collection::vec("\\PC{0,9}", 0..4),
             cut in any::<prop::sample::Index>(),
         ) {
@@ -245,9 +257,11 @@ mod tests {
             let once = once.map(|(number, answered)| Numbers { number, answered });
             let request = request_of(change.clone(), once);
             let (session, epoch) = (SessionId(number / 3), Index(number / 2));
-            let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, &mut BytesMut::new());
-            let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request: request.clone() };
+            let inherits = inherits || request.has_condition();
+            let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, inherits, &mut BytesMut::new());
+            let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request: request.clone(), inherits };
             prop_assert_eq!(&bytes, &encode_log_command(&command));
+            prop_assert_eq!(decode_log_command(&bytes), Ok(command));
 
             match read_znode_write(&bytes) {
                 Some(write) => {
@@ -257,7 +271,7 @@ mod tests {
                         Change::One(op) => ZnodeOps::One(op.into()),
                         Change::All(ops) => ZnodeOps::Multi(ops.iter().map(ZnodeOp::from).collect()),
                     };
-                    prop_assert_eq!((write.once, write.ops), (once, expected));
+                    prop_assert_eq!((write.once, write.ops, write.inherits), (once, expected, inherits));
                 }
                 None => {
                     let sets_acl = request.operations().iter().any(|op| matches!(op, Op::SetAcl { .. }));

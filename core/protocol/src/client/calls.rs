@@ -13,12 +13,14 @@ use crate::base::time::Time;
 use crate::request::{Change, Error, Once, Read, Reply, ReplyCache, Request, Response, WatchMode};
 
 /// The most requests without a reply.
-const IN_FLIGHT: usize = 1_000;
+pub(super) const IN_FLIGHT: usize = 1_000;
 
 impl Client {
     /// Like `Input::Call`, but the call is repeated while servers throttle it. Its outcome may
     /// therefore follow those of later calls. A recipe has no clock, so its `Ping` is sent only
     /// after a pause of up to a second.
+    ///
+    /// Below feature level 7, its conditions are checked by a read just before the write.
     pub fn call_for_recipe(&mut self, now: Time, id: u64, request: Request, out: &mut Vec<Output>) {
         self.call(now, id, request, true, out);
     }
@@ -55,11 +57,7 @@ impl Client {
             self.tell(Event::Done { id, outcome }, out);
         } else if request.has_extension() {
             // No frame can carry it, and `Once` cannot store it.
-            let outcome = Outcome::Answered(Reply {
-                zxid: self.last_zxid,
-                result: Err(Error::Unimplemented),
-            });
-            self.tell(Event::Done { id, outcome }, out);
+            self.answer_unsent(id, Err(Error::Unimplemented), out);
         } else {
             if let Request::AddWatch { path, .. } = &request {
                 self.cancel_removal(path);
@@ -82,6 +80,18 @@ impl Client {
         }
     }
 
+    /// Ends a call without sending it.
+    pub(super) fn answer_unsent(
+        &self,
+        id: u64,
+        result: Result<Response, Error>,
+        out: &mut Vec<Output>,
+    ) {
+        let zxid = self.last_zxid;
+        let outcome = Outcome::Answered(Reply { zxid, result });
+        self.tell(Event::Done { id, outcome }, out);
+    }
+
     /// Sends the waiting calls in order, up to the first one that has to wait for a reply.
     pub(super) fn send_waiting(&mut self, now: Time, out: &mut Vec<Output>) {
         while self.is_attached()
@@ -90,8 +100,14 @@ impl Client {
                 .waiting
                 .front()
                 .is_some_and(|next| self.has_room_for(&next.request))
+            && !self.awaits_probes(now, out)
             && let Some(next) = self.waiting.pop_front()
         {
+            // A server that announces no level could not decode it.
+            if self.level == 0 && next.request.has_condition() {
+                self.answer_unsent(next.id, Err(Error::Unimplemented), out);
+                continue;
+            }
             let purpose = Purpose::Call(next.id);
             self.persistent.sent(&next.request, next.is_retried);
             match next.number {
@@ -104,7 +120,7 @@ impl Client {
         }
     }
 
-    fn has_room_for(&self, request: &Request) -> bool {
+    pub(super) fn has_room_for(&self, request: &Request) -> bool {
         let has_window = self.config.repeat && !self.config.has_no_window;
         let ops = request.ops().filter(|_| has_window);
         ops.is_none_or(|ops| self.window.has_room_for(ops))
@@ -274,6 +290,7 @@ impl Client {
                     self.closed(out);
                 }
             }
+            Purpose::Probe => self.resolve_probe(now, &pending.request, &reply.result, out),
             Purpose::Attach | Purpose::Ping | Purpose::Proof | Purpose::Acknowledge => {}
         }
         self.send_waiting(now, out);

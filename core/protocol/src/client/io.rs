@@ -38,6 +38,13 @@ pub enum Input {
         /// The announcement.
         cache: ReplyCache,
     },
+    /// The server has announced the cluster's feature level.
+    Level {
+        /// The connection ID.
+        link: u64,
+        /// The announcement.
+        level: u32,
+    },
     /// A connection has ended, or could not be opened.
     Ended {
         /// The connection ID.

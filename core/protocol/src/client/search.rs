@@ -6,7 +6,9 @@ use super::watches::{Key, Watches};
 use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
-use crate::request::{CloseReason, Connect, Reply, ReplyCache, Request, Response};
+use crate::request::{
+    CONDITIONS_LEVEL, CloseReason, Connect, Reply, ReplyCache, Request, Response,
+};
 
 /// The pause before refused watches are restored again. Servers limit requests per second.
 const REARM_PAUSE: Span = Span::from_ms(1_000);
@@ -91,6 +93,10 @@ impl Client {
 
     fn connect(&mut self, now: Time, out: &mut Vec<Output>) {
         self.link += 1;
+        // Until the cluster is at this level, the next server may be an older one.
+        if self.level < CONDITIONS_LEVEL || self.session == SessionId(0) {
+            self.level = 0;
+        }
         self.server = self.order[self.place % self.order.len()];
         self.place = (self.place + 1) % self.order.len();
         self.attempts += 1;

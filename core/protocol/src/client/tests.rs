@@ -1,6 +1,7 @@
 //! The client with a driver of plain values: the requests that it sends, its reaction to replies,
 //! and the one outcome of each call.
 
+mod approximation;
 mod data_loss;
 mod lasting_watches;
 mod one_shot_watches;

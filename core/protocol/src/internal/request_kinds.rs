@@ -3,8 +3,8 @@
 
 use crate::base::id::SessionId;
 use crate::request::{
-    Batch, Change, Connect, CreateMode, NodeRequest, Op, Query, Read, ReadKind, Reconfig, Request,
-    SetWatches, Subject, WatchMode,
+    Acl, Batch, Change, Connect, CreateMode, NodeRequest, Op, Query, Read, ReadKind, Reconfig,
+    Request, SetWatches, Subject, WatchMode,
 };
 
 macro_rules! kinds {
@@ -35,7 +35,7 @@ kinds! {
     ReconfigJoining, ReconfigLeaving, ReconfigMembers, ReconfigWithVersion,
     CreateIfNotExists, CheckNotExists, RemoveRecursive, InvalidOperation, ExtendedMulti,
     FilteredList, ExtendedMultiRead,
-    Sessionless,
+    Sessionless, Require, CreateInheriting,
 }
 
 /// A set of kinds of requests.
@@ -142,7 +142,9 @@ impl RequestKinds {
         ops.iter().for_each(|op| self.op(op));
     }
 
-    const fn op(&mut self, op: &Op) {
+    fn op(&mut self, op: &Op) {
+        let inherits = matches!(op, Op::Create { acl, .. } if Acl::is_inherited(acl));
+        self.set_if(inherits, RequestKind::CreateInheriting);
         self.set(match op {
             Op::Create { mode, .. } => match mode {
                 CreateMode::Persistent => RequestKind::CreatePersistent,
@@ -158,6 +160,7 @@ impl RequestKinds {
             Op::SetData { .. } => RequestKind::SetData,
             Op::SetAcl { .. } => RequestKind::SetAcl,
             Op::Check { .. } => RequestKind::Check,
+            Op::Require { .. } => RequestKind::Require,
             Op::CreateIfNotExists { .. } => RequestKind::CreateIfNotExists,
             Op::CheckNotExists { .. } => RequestKind::CheckNotExists,
             Op::RemoveRecursive { .. } => RequestKind::RemoveRecursive,

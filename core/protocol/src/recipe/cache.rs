@@ -7,7 +7,7 @@
 //!
 //! The copy is not a snapshot: it can show one part of a transaction before another. Znodes that
 //! the client may not read are left out with their subtrees. A change of an ACL has no event, so
-//! the cache does not follow it.
+//! the cache follows it only when the znode is deleted.
 
 #[cfg(test)]
 mod tests;
@@ -81,6 +81,7 @@ enum Step {
 enum State {
     Idle,
     AddingWatch,
+    Syncing,
     /// This many steps at the front of the round are in flight.
     Reading(usize),
     Waiting,
@@ -154,16 +155,22 @@ impl Cache {
 
     /// Loads the subtree and follows its changes. Emits [`CacheEvent::Loaded`].
     pub fn follow(&mut self, out: &mut Out<CacheEvent>) {
-        self.needs_watch |= self.state == State::Idle;
-        self.load(out);
+        if self.state == State::Idle {
+            self.round.clear();
+            (self.needs_watch, self.needs_reload) = (true, true);
+            self.proceed(out);
+        }
     }
 
-    /// Loads the subtree, without a watch. Emits [`CacheEvent::Loaded`].
+    /// Loads the subtree without a watch, with every earlier write unless the session is read-only.
+    /// Emits [`CacheEvent::Loaded`].
     pub fn load(&mut self, out: &mut Out<CacheEvent>) {
         if self.state == State::Idle {
             self.round.clear();
             self.needs_reload = true;
-            self.proceed(out);
+            let path = self.root.clone();
+            out.ask(Request::Sync { path });
+            self.state = State::Syncing;
         }
     }
 
@@ -327,7 +334,7 @@ impl Steps for Cache {
         match (self.state, answer(outcome)) {
             (State::Idle | State::Waiting | State::Stopped, _) => {}
             (_, Answer::Not) => self.state = State::Stopped,
-            (_, Answer::Unknown) => self.proceed(out),
+            (_, Answer::Unknown) | (State::Syncing, _) => self.proceed(out),
             (State::AddingWatch, Answer::Yes(_)) => {
                 self.needs_watch = false;
                 self.proceed(out);

@@ -1,7 +1,7 @@
 //! A shared counter, compatible with kazoo's `Counter`.
 //!
 //! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are
-//! applied one at a time, each as a compare-and-set on the znode's version.
+//! applied one at a time, each as a compare-and-set on the znode's `mzxid`.
 //!
 //! Clients that collide queue up below the counter's znode, as for a [`Lock`], so nobody starves.
 //! Others wait behind a counter that is not driven, and behind a dead client until its session
@@ -10,7 +10,7 @@
 //! For unique, increasing IDs, set a znode without a version and take the `mzxid` of the reply.
 //! That is one write, and never waits.
 //!
-//! If the reply to an addition is lost, the recipe rereads the znode. If the version is unchanged,
+//! If the reply to an addition is lost, the recipe rereads the znode. If that is unchanged,
 //! it retries the addition. Otherwise any client could have made the change, and the outcome is
 //! unknown. If every increment matters, use sequential znodes instead.
 
@@ -23,11 +23,11 @@ use bytes::Bytes;
 
 use super::ensure::{Ensure, Ensured};
 use super::lock::{Lock, LockEvent};
-use super::requests::{Answer, answer, delete, join, read};
+use super::requests::{Answer, answer, delete, first_failure, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
-use crate::base::id::SessionId;
+use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{Error, Op, ReadKind, Request, Response};
+use crate::request::{Condition, Error, Op, ReadKind, Response, Stat};
 
 /// An event from a [`Counter`], which emits one per addition, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,10 +53,10 @@ enum State {
     Idle,
     Reading,
     Ensuring(Ensure),
-    /// This value is being written, with a compare-and-set on this version.
-    Setting(i64, i32),
+    /// This value is being written, with a compare-and-set on this `mzxid`.
+    Setting(i64, Index),
     /// The reply to that write was lost, and the znode is being read again.
-    Checking(i32),
+    Checking(Index),
     /// A missing child is being deleted, to find out whether that is permitted.
     Probing,
     /// The lock is being acquired or released.
@@ -69,7 +69,7 @@ enum State {
 pub struct Counter {
     path: String,
     additions: VecDeque<i64>,
-    /// The lock only provides fairness. The znode's version keeps the sum correct.
+    /// The lock only provides fairness. The compare-and-set keeps the sum correct.
     turn: Lock,
     /// Whether the current addition has asked for the lock.
     has_queued: bool,
@@ -147,7 +147,7 @@ impl Counter {
         }
     }
 
-    fn set(&mut self, data: &Bytes, version: i32, out: &mut Out<CounterEvent>) {
+    fn set(&mut self, data: &Bytes, stat: &Stat, out: &mut Out<CounterEvent>) {
         let Some(before) = number(data) else {
             return self.end(CounterEvent::NoNumber, out);
         };
@@ -158,12 +158,9 @@ impl Counter {
         if addition == 0 {
             return self.end(CounterEvent::Added { value }, out);
         }
-        out.ask(Request::Write(Op::set_data(
-            self.path.clone(),
-            Some(Bytes::from(value.to_string())),
-            version,
-        )));
-        self.state = State::Setting(value, version);
+        let set = Op::set_data(&self.path, Some(value.to_string().into()), stat.version);
+        out.ask(set.only_if(Condition::Mzxid(stat.mzxid)));
+        self.state = State::Setting(value, stat.mzxid);
     }
 }
 
@@ -205,10 +202,15 @@ impl Steps for Counter {
     }
 
     fn answered(&mut self, outcome: &Outcome, out: &mut Out<CounterEvent>) {
-        match (
-            mem::replace(&mut self.state, State::Stopped),
-            answer(outcome),
-        ) {
+        let answer = match answer(outcome) {
+            Answer::Yes(Response::Multi(results))
+                if let Some((_, error)) = first_failure(results) =>
+            {
+                Answer::No(error)
+            }
+            answer => answer,
+        };
+        match (mem::replace(&mut self.state, State::Stopped), answer) {
             (State::Ensuring(ensure), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.state = State::Ensuring(ensure),
                 Ensured::Done => self.read(out),
@@ -236,7 +238,7 @@ impl Steps for Counter {
                 self.queue(out);
             }
             (State::Reading, Answer::Yes(Response::Data { data, stat })) => {
-                self.set(data.as_ref().unwrap_or(&Bytes::new()), stat.version, out);
+                self.set(data.as_ref().unwrap_or(&Bytes::new()), stat, out);
             }
             (State::Reading, Answer::No(Error::NoNode)) => {
                 self.state = State::Ensuring(Ensure::begin(&self.path, out));
@@ -248,14 +250,14 @@ impl Steps for Counter {
             (State::Setting(..), Answer::No(Error::NoNode)) | (State::Reading, Answer::Unknown) => {
                 self.read(out)
             }
-            (State::Setting(_, version) | State::Checking(version), Answer::Unknown) => {
+            (State::Setting(_, mzxid) | State::Checking(mzxid), Answer::Unknown) => {
                 out.ask(read(ReadKind::Data, self.path.clone(), false));
-                self.state = State::Checking(version);
+                self.state = State::Checking(mzxid);
             }
-            (State::Checking(version), Answer::Yes(Response::Data { data, stat }))
-                if stat.version == version =>
+            (State::Checking(mzxid), Answer::Yes(Response::Data { data, stat }))
+                if stat.mzxid == mzxid =>
             {
-                self.set(data.as_ref().unwrap_or(&Bytes::new()), version, out);
+                self.set(data.as_ref().unwrap_or(&Bytes::new()), stat, out);
             }
             (State::Checking(_), _) => self.end(CounterEvent::Unknown, out),
             (_, Answer::No(error)) => self.end(CounterEvent::Failed(error), out),

@@ -3,16 +3,14 @@
 //! Workers that each listed the queue would race for the same entry. The dispatcher keeps one
 //! listing instead, pipelines the workers' claims, and finishes their entries in one transaction.
 //!
-//! Names are reused after an operator has deleted a claim or the queue, and no operation checks
-//! which znode has a name now. So each claim comes with a *receipt*: a second ephemeral znode under
+//! Names are reused after an operator has deleted a claim or the queue, so a verdict names the
+//! `czxid` of its entry and of its claim.
+//!
+//! Below feature level 7, that is only checked just before the verdict, and workers of 0.2.0 do not
+//! check it at all. So each claim also comes with a *receipt*: a second ephemeral znode under
 //! `taken`, whose name is unique. A verdict deletes it in the same transaction, and so fails if it
 //! has been deleted with the queue, or by the next claim. Other libraries ignore receipts, but
 //! leave their claims at version 0. So ours get version 1, which a verdict checks too.
-//!
-//! One race remains. A verdict that is already in flight can end the next worker's claim if that
-//! worker may not write to its claim, or if it had sent the claim before the first worker took the
-//! job and its watch lost events meanwhile. So can a worker that gives its claim back because an
-//! operator has deleted its receipt. The next worker then learns that it has lost the job.
 
 mod claims;
 mod listing;
@@ -42,7 +40,8 @@ use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
 use crate::client::{Event, Outcome};
 use crate::request::{
-    CreateMode, Error, EventKind, Op, Read, ReadKind, Request, WatchEvent, WatchMode,
+    Acl, Condition, CreateMode, Error, EventKind, Op, Read, ReadKind, Request, WatchEvent,
+    WatchMode,
 };
 use crate::service::path;
 
@@ -94,8 +93,8 @@ enum Step {
     Ensuring(Ensure, String, Vec<u64>),
     Claiming(Claims),
     Verifying(Vec<u64>),
-    /// Has the worker and the path of each operation.
-    Releasing(Vec<(u64, String)>),
+    /// Has each operation with its worker.
+    Releasing(Vec<(u64, Op)>),
     Discarding,
     /// The session is ending or moving.
     Stopped,
@@ -248,35 +247,41 @@ impl Dispatcher {
     }
 
     fn carry_out_verdicts(&mut self, limit: usize) -> Option<(Request, Step)> {
-        let (mut ops, mut owners) = (Vec::new(), Vec::new());
+        let mut owners = Vec::new();
         for id in self.workers.needing(Need::Release, limit) {
             let worker = self.workers.get(id)?;
             let name = worker.entry.as_ref()?;
+            let (entry, claim) = (join(&self.entries, name), join(&self.taken, name));
             let verdict = worker.verdict.unwrap_or(Verdict::GiveBack);
-            let mut add = |op: Op| {
-                owners.push((id, op.path().into()));
-                ops.push(op);
-            };
+            let mut add = |op: Op| owners.push((id, op));
             if let Some(path) = self.receipt_of(worker) {
                 add(Op::delete(path, -1));
             }
-            // Delete the entry before its claim, or others would briefly see it as unclaimed.
-            if verdict != Verdict::GiveBack {
-                // A move must not discard an edit of the entry.
-                let is_moved = verdict == Verdict::SetAside;
-                let version = if is_moved { worker.entry_version } else { -1 };
-                add(Op::delete(join(&self.entries, name), version));
+            // The token is unknown if the worker may neither read nor write its claim.
+            if worker.token != Index(0) {
+                add(Op::require(&claim, Condition::Czxid(worker.token)));
             }
-            add(Op::delete(join(&self.taken, name), worker.claim_version));
+            if verdict != Verdict::GiveBack {
+                add(Op::require(&entry, Condition::Czxid(worker.entry_czxid)));
+            }
+            // Delete the entry before its claim, or others would briefly see it as unclaimed.
+            match verdict {
+                Verdict::GiveBack => {}
+                Verdict::Finish => add(Op::delete(entry, -1)),
+                Verdict::SetAside => {
+                    let failed = join(&self.path, "failed/entries");
+                    add(copy(&entry, &failed, worker.job.clone()));
+                    // A move must not discard an edit of the entry.
+                    add(Op::delete(entry, worker.entry_version));
+                }
+            }
+            add(Op::delete(claim, worker.claim_version));
             if verdict == Verdict::SetAside {
-                let (prefix, _) = split(name);
-                let path = join(&self.path, &format!("failed/entries/{prefix}"));
-                let value = worker.job.clone();
-                add(Op::create(path, value, CreateMode::PersistentSequential));
                 // A second value might not fit into the request.
                 break;
             }
         }
+        let ops = Vec::from_iter(owners.iter().map(|(_, op)| op.clone()));
         (!ops.is_empty()).then_some((Request::Multi(ops), Step::Releasing(owners)))
     }
 
@@ -429,6 +434,18 @@ impl Steps for Dispatcher {
     fn closed(&mut self, out: &mut Events) {
         self.expired(out);
         self.step = Step::Stopped;
+    }
+}
+
+/// Creates an entry under `entries` with this value, and the priority and the ACL of `entry`.
+fn copy(entry: &str, entries: &str, value: Option<Bytes>) -> Op {
+    let (prefix, _) = split(path::name(entry));
+    Op::Create {
+        path: join(entries, prefix),
+        data: value,
+        acl: Acl::copied_from(entry),
+        mode: CreateMode::PersistentSequential,
+        stat: false,
     }
 }
 

@@ -7,6 +7,7 @@ use alloc::vec;
 use bytes::Bytes;
 
 use crate::client::Outcome;
+pub(crate) use crate::request::first_failure;
 use crate::request::{Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchMode};
 
 /// Returns the path of the child `name` of `parent`.
@@ -77,14 +78,4 @@ pub(crate) const fn is_too_large(error: Error) -> bool {
         error,
         Error::QuotaExceeded | Error::MarshallingError | Error::BadArguments | Error::InvalidAcl
     )
-}
-
-/// The position and the error of the operation that made a transaction fail.
-#[must_use]
-pub fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {
-    let mut results = results.iter().enumerate();
-    results.find_map(|(index, result)| match *result {
-        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
-        Err(error) => Some((index, error)),
-    })
 }

@@ -1,9 +1,9 @@
-//! What every client library does around a recipe: it protects new znodes, watches the one that is
-//! held, and deletes one that a failure has left behind.
+//! What every client library does around a recipe: it protects new znodes, creates no contender
+//! that it could not delete, watches the one that is held, and deletes one that a failure has left
+//! behind.
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::slice;
 
 use litemap::LiteMap;
 
@@ -11,7 +11,10 @@ use super::requests::{Answer, answer, delete, read};
 use super::steps::{Out, Recipe, RecipeStatus};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{Acl, Error, EventKind, Op, ReadKind, Request, Response};
+use crate::request::{
+    Acl, Condition, CreateMode, Error, EventKind, Op, ReadKind, Reply, Request, Response,
+};
+use crate::service::path;
 
 /// A recipe in a client library.
 #[derive(Clone, Debug)]
@@ -49,6 +52,8 @@ impl<T> Default for RunnerOutput<T> {
 #[derive(Clone, Debug)]
 enum Purpose {
     Recipe,
+    /// The recipe's create, in a transaction that checks the permission to delete first.
+    Contender,
     Watch(String),
     Cleanup,
 }
@@ -108,6 +113,14 @@ impl<R: Recipe> Runner<R> {
             Event::Done { id, outcome } => {
                 return match self.calls.remove(id) {
                     Some(Purpose::Recipe) => self.answered(event, outcome, out),
+                    Some(Purpose::Contender) => {
+                        let outcome = of_last_operation(outcome);
+                        let event = Event::Done {
+                            id: *id,
+                            outcome: outcome.clone(),
+                        };
+                        self.answered(&event, &outcome, out);
+                    }
                     Some(Purpose::Watch(path)) => self.watch_answered(&path, outcome, out),
                     Some(Purpose::Cleanup) | None => {}
                 };
@@ -132,23 +145,35 @@ impl<R: Recipe> Runner<R> {
     }
 
     fn submit(&mut self, mut request: Request, out: &mut RunnerOutput<R::Event>) {
-        if !matches!(
-            request,
-            Request::Read(_) | Request::Write(Op::Create { .. } | Op::SetData { .. })
-        ) {
+        let keeps = |op: &Op| {
+            matches!(
+                op,
+                Op::Create { .. } | Op::SetData { .. } | Op::Require { .. }
+            )
+        };
+        let keeps_znodes = request.ops().is_some_and(|ops| ops.iter().all(keeps));
+        if !keeps_znodes && !matches!(request, Request::Read(_)) {
             self.own = None;
         }
         self.protect(&mut request);
-        self.ask(request, Purpose::Recipe, out);
+        match request {
+            Request::Write(
+                create @ Op::Create {
+                    mode: CreateMode::EphemeralSequential,
+                    ..
+                },
+            ) => {
+                let parent = path::parent(create.path());
+                let guard = Op::require(parent, Condition::MayDeleteChildren);
+                let request = Request::Multi([guard, create].into());
+                self.ask(request, Purpose::Contender, out);
+            }
+            request => self.ask(request, Purpose::Recipe, out),
+        }
     }
 
     fn protect(&self, request: &mut Request) {
-        let ops = match request {
-            Request::Write(op) => slice::from_mut(op),
-            Request::Multi(ops) => ops,
-            _ => &mut [],
-        };
-        for op in ops {
+        for op in request.ops_mut() {
             if let Op::Create { acl, .. } = op
                 && *acl == [Acl::open()]
             {
@@ -200,5 +225,15 @@ impl<R: Recipe> Runner<R> {
     fn deleted(&mut self, out: &mut RunnerOutput<R::Event>) {
         self.own = None;
         self.send(R::held_znode_deleted, out);
+    }
+}
+
+fn of_last_operation(outcome: &Outcome) -> Outcome {
+    match outcome.clone() {
+        Outcome::Answered(Reply { zxid, result }) => {
+            let result = result.and_then(Response::into_last);
+            Outcome::Answered(Reply { zxid, result })
+        }
+        outcome => outcome,
     }
 }

@@ -35,7 +35,8 @@ use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{
-    CreateMode, Error, Op, Read, ReadKind, Request, Response, Stat, WatchEvent, WatchMode,
+    Condition, CreateMode, Error, Op, Read, ReadKind, Request, Response, Stat, WatchEvent,
+    WatchMode,
 };
 use crate::service::path;
 
@@ -94,9 +95,11 @@ impl Reader {
         }
     }
 
-    /// Reads the settings once, without a watch. Emits [`SettingsEvent::Now`].
+    /// Reads the settings once, with every earlier update unless the session is read-only. Emits
+    /// [`SettingsEvent::Now`].
     pub fn load(&mut self, out: &mut Out<SettingsEvent>) {
         if self.state == Reading::Idle {
+            self.look.demand_latest();
             self.look(out);
         }
     }
@@ -347,14 +350,18 @@ impl Writer {
             return;
         }
         let set_root = |mark| Op::set_data(self.look.path.clone(), Some(mark), settings.version);
-        let mut ops = vec![set_root(self.mark())];
+        let unchanged = Condition::Mzxid(settings.zxid);
+        let require = |condition| Op::require(&self.look.path, condition);
+        let mut ops = vec![require(unchanged), set_root(self.mark())];
         if update.version.is_some() {
             if self.look.is_edited {
                 let other_mark = format!("{:032x}", !self.unique);
-                out.ask(Request::Write(set_root(other_mark.into())));
+                out.ask(set_root(other_mark.into()).only_if(unchanged));
                 self.state = Writing::Counting;
                 return;
             }
+            // A key that was added or recreated meanwhile has no other version to show for it.
+            ops.push(require(Condition::Pzxid(self.look.pzxid)));
             for (key, &version) in settings.values.keys().zip(&self.look.versions) {
                 let path = join(&self.look.path, key);
                 ops.push(Op::Check { path, version });
@@ -475,10 +482,13 @@ impl Steps for Writer {
                 Looked::Failed(error) => self.end(Written::Failed(error), out),
                 Looked::Stopped => {}
             },
-            (
-                Writing::Counting,
-                Answer::Yes(_) | Answer::Unknown | Answer::No(Error::BadVersion | Error::NoNode),
-            ) => self.begin(out),
+            (Writing::Counting, Answer::Yes(Response::Multi(results))) => {
+                match first_failure(results) {
+                    None | Some((_, Error::BadVersion | Error::NoNode)) => self.begin(out),
+                    Some((_, error)) => self.end(Written::Failed(error), out),
+                }
+            }
+            (Writing::Counting, Answer::Unknown) => self.begin(out),
             (Writing::Setting(before), Answer::Yes(Response::Multi(results))) => {
                 self.set(before, results, out);
             }

@@ -2,6 +2,7 @@
 //! atomic.
 
 mod edit;
+mod escapes;
 mod round;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use core::mem;
 
 pub use self::edit::Edit;
 use self::edit::Editor;
+use self::escapes::Escapes;
 pub use self::walk::{Found, Walk};
 use self::walk::{Walked, Walker};
 use super::ensure::{Ensure, Ensured};
@@ -22,7 +24,7 @@ use crate::client::{Event, Outcome};
 use crate::request::{Error, Read, ReadKind, Reply, Request};
 use crate::service::path;
 
-/// How often a deletion may find that others have changed the subtree, before it gives up.
+/// How often an edit may find that others have changed the subtree, before it gives up.
 const ATTEMPTS: u32 = 100;
 
 /// An event from a [`Subtree`]. The last one is `Done` or `Failed`.
@@ -56,6 +58,7 @@ pub struct Subtree {
     root: String,
     edit: Option<Edit>,
     attempts: u32,
+    escapes: Escapes,
     state: State,
 }
 
@@ -67,6 +70,7 @@ impl Subtree {
             root: path.into(),
             edit: None,
             attempts: 0,
+            escapes: Escapes::default(),
             state: State::Idle,
         }
     }
@@ -91,13 +95,14 @@ impl Subtree {
     }
 
     /// Changes the znode and everything under it, children first. Nothing is changed if a part of
-    /// the subtree cannot be listed. Deleting a missing znode succeeds without a transaction.
+    /// the subtree cannot be listed. Znodes that are created meanwhile are changed too. Deleting a
+    /// missing znode succeeds without a transaction.
     pub fn edit(&mut self, edit: Edit, out: &mut Out<SubtreeEvent>) {
         let is_permanent = self.root == "/" || path::is_system(&self.root);
         if !path::is_valid(&self.root) || is_permanent && matches!(edit, Edit::Delete(_)) {
             return self.fail(Error::BadArguments, out);
         }
-        self.edit = Some(edit);
+        (self.edit, self.escapes) = (Some(edit), Escapes::default());
         self.walk(Walk::ALL, out);
     }
 
@@ -110,9 +115,15 @@ impl Subtree {
             (Ok(found), None) => out
                 .events
                 .extend([SubtreeEvent::Found(found), SubtreeEvent::Done]),
-            (Ok(found), Some(edit)) => {
+            (Ok(mut found), Some(edit)) => {
                 if let Some(closed) = found.iter().find(|znode| znode.is_closed) {
                     return out.emit(SubtreeEvent::Failed(Error::NoAuth, closed.path.clone()));
+                }
+                if matches!(edit, Edit::SetAcl(_)) {
+                    found = self.escapes.select(found);
+                }
+                if found.is_empty() {
+                    return out.emit(SubtreeEvent::Done);
                 }
                 let paths = found.into_iter().map(|znode| znode.path).collect();
                 self.state = State::Editing(Editor::start(edit.clone(), paths, out));
@@ -124,12 +135,12 @@ impl Subtree {
 
     fn edited(&mut self, result: Result<(), (Error, String)>, out: &mut Out<SubtreeEvent>) {
         match result {
-            Ok(()) => out.emit(SubtreeEvent::Done),
-            Err((Error::NoNode | Error::NotEmpty, _)) if self.attempts < ATTEMPTS => {
+            Ok(()) if self.escapes.is_empty() => out.emit(SubtreeEvent::Done),
+            Ok(()) | Err((Error::NoNode | Error::NotEmpty, _)) if self.attempts < ATTEMPTS => {
                 self.attempts += 1;
                 self.walk(Walk::ALL, out);
             }
-            Err((Error::NoNode, _)) => self.fail(Error::NotEmpty, out),
+            Ok(()) | Err((Error::NoNode, _)) => self.fail(Error::NotEmpty, out),
             Err((error, path)) => out.emit(SubtreeEvent::Failed(error, path)),
         }
     }
@@ -141,10 +152,12 @@ impl Subtree {
                 Some(walked) => self.walked(walked, out),
                 None => self.state = State::Walking(walker),
             },
-            (State::Editing(mut editor), _) => match editor.answered(id, outcome, out) {
-                Some(result) => self.edited(result, out),
-                None => self.state = State::Editing(editor),
-            },
+            (State::Editing(mut editor), _) => {
+                match editor.answered(id, outcome, &mut self.escapes, out) {
+                    Some(result) => self.edited(result, out),
+                    None => self.state = State::Editing(editor),
+                }
+            }
             (_, Answer::Not | Answer::Unknown) => self.fail(Error::OutcomeUnknown, out),
             // Only a znode that exists has an ACL.
             (State::Probing, Answer::Yes(_) | Answer::No(Error::NoAuth)) => {

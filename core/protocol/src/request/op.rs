@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Acl, CreateMode};
+use super::{Acl, Condition, CreateMode, Request};
 
 /// An operation on one znode.
 ///
@@ -59,6 +59,14 @@ pub enum Op {
         path: String,
         /// The expected data version, or -1 for any.
         version: i32,
+    },
+    /// Inside a multi: fails unless the znode exists and meets the condition. It needs feature
+    /// level 7.
+    Require {
+        /// The path of the znode.
+        path: String,
+        /// What must hold.
+        condition: Condition,
     },
     /// Creates a znode, or succeeds without a change if it exists.
     #[serde(skip)]
@@ -131,6 +139,26 @@ impl Op {
         Self::Delete { path, version }
     }
 
+    /// Makes a transaction fail unless the znode meets the condition.
+    pub fn require(path: impl Into<String>, condition: Condition) -> Self {
+        let path = path.into();
+        Self::Require { path, condition }
+    }
+
+    /// A transaction that runs this operation only if its znode meets the condition.
+    /// [`Response::into_last`](super::Response::into_last) gives the operation's result.
+    #[must_use]
+    pub fn only_if(self, condition: Condition) -> Request {
+        Request::Multi([Self::require(self.path(), condition), self].into())
+    }
+
+    /// Whether it is an [`Op::Require`].
+    #[must_use]
+    #[inline]
+    pub const fn is_condition(&self) -> bool {
+        matches!(self, Self::Require { .. })
+    }
+
     /// The path of the znode that the operation changes or checks.
     #[must_use]
     #[inline]
@@ -141,6 +169,7 @@ impl Op {
             | Self::SetData { path, .. }
             | Self::SetAcl { path, .. }
             | Self::Check { path, .. }
+            | Self::Require { path, .. }
             | Self::CreateIfNotExists { path, .. }
             | Self::CheckNotExists { path, .. }
             | Self::RemoveRecursive { path, .. } => path,
@@ -148,7 +177,7 @@ impl Op {
         }
     }
 
-    /// Whether ZooKeeper lacks this operation.
+    /// Whether it is one of ClickHouse Keeper's additions to ZooKeeper's protocol.
     #[must_use]
     #[inline]
     pub const fn is_extension(&self) -> bool {
@@ -157,7 +186,8 @@ impl Op {
             | Self::Delete { .. }
             | Self::SetData { .. }
             | Self::SetAcl { .. }
-            | Self::Check { .. } => false,
+            | Self::Check { .. }
+            | Self::Require { .. } => false,
             Self::CreateIfNotExists { .. }
             | Self::CheckNotExists { .. }
             | Self::RemoveRecursive { .. }
@@ -176,6 +206,7 @@ impl Op {
             Self::Delete { .. }
             | Self::SetAcl { .. }
             | Self::Check { .. }
+            | Self::Require { .. }
             | Self::CheckNotExists { .. }
             | Self::RemoveRecursive { .. }
             | Self::Invalid => 0,

@@ -55,6 +55,7 @@ pub(crate) fn most_reply_bytes(ops: &[Op]) -> u64 {
         Op::SetData { .. } | Op::SetAcl { .. } => (0, true),
         Op::Delete { .. }
         | Op::Check { .. }
+        | Op::Require { .. }
         | Op::CheckNotExists { .. }
         | Op::RemoveRecursive { .. }
         | Op::Invalid => (0, false),

@@ -116,12 +116,46 @@ impl Acl {
         }]
     }
 
+    /// Whether these are the fields of the only entry in [`Acl::inherited`].
+    #[doc(hidden)]
+    #[must_use]
+    #[inline]
+    pub fn is_parent_marker(perms: u32, scheme: &str, id: &str) -> bool {
+        (perms, scheme, id) == (Self::ALL, "parent", "")
+    }
+
+    /// Returns the list that asks the server for the ACL of the znode at `path`, whose password
+    /// hashes the client need not be able to see. It needs feature level 7.
+    #[must_use]
+    pub fn copied_from(path: &str) -> Vec<Self> {
+        alloc::vec![Self {
+            perms: Self::ALL,
+            scheme: "copy".into(),
+            id: path.into(),
+        }]
+    }
+
+    /// Returns the path, if a list asks for the ACL of another znode.
+    #[must_use]
+    pub fn source(list: &[Self]) -> Option<&str> {
+        match list {
+            [only] if only.scheme == "copy" && only.perms == Self::ALL => Some(&only.id),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the server has hidden this entry's password hash.
+    #[must_use]
+    pub fn is_masked(&self) -> bool {
+        self.scheme == "digest" && self.id.ends_with(":x")
+    }
+
     /// Returns whether a list asks for the parent's ACL. Clients of 0.2.0 also ask by repeating the
     /// open entry.
     #[must_use]
     pub fn is_inherited(list: &[Self]) -> bool {
         match list {
-            [only] => only.scheme == "parent",
+            [only] => Self::is_parent_marker(only.perms, &only.scheme, &only.id),
             [first, second] => {
                 first == second
                     && (first.perms, &*first.scheme, &*first.id) == (Self::ALL, "world", "anyone")

@@ -42,6 +42,9 @@ pub enum ServerFrame {
     /// How many replies the session keeps. It follows the reply to `Connect`, if the client's URL
     /// asks for it.
     ReplyCache(ReplyCache),
+    /// The cluster's feature level. It precedes the reply to `Connect` and the first reply after
+    /// a raise, if the client's URL asks for it.
+    Level(u32),
 }
 
 /// Encodes a frame for the server.
@@ -87,6 +90,7 @@ pub fn decode_server(bytes: &[u8]) -> Result<ServerFrame, WireError> {
         Frame::Event(event) => ServerFrame::Event(event),
         Frame::Bye(reason) => ServerFrame::Bye(reason),
         Frame::ReplyCache(cache) => ServerFrame::ReplyCache(cache),
+        Frame::Level(level) => ServerFrame::Level(level),
     })
 }
 
@@ -104,6 +108,7 @@ enum Frame {
     Event(WatchEvent),
     Bye(CloseReason),
     ReplyCache(ReplyCache),
+    Level(u32),
 }
 
 /// The results of a multi.

@@ -3,7 +3,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::{iter, mem, slice};
+use core::{iter, mem};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +25,7 @@ pub enum Modifier {
 pub fn split(request: NodeRequest) -> (Request, Vec<Modifier>) {
     match request {
         NodeRequest::Standard(mut request) if request.has_extension() => {
-            let modifiers = split_ops(ops_mut(&mut request));
+            let modifiers = split_ops(request.ops_mut());
             (request, modifiers)
         }
         NodeRequest::Standard(request) => (request, Vec::new()),
@@ -53,7 +53,7 @@ pub fn join(request: Request, modifiers: &[Modifier]) -> NodeRequest {
     };
     match (request, first) {
         (mut request, Modifier::Sessionless { expected }) => {
-            join_ops(ops_mut(&mut request), &modifiers[1..]);
+            join_ops(request.ops_mut(), &modifiers[1..]);
             NodeRequest::Sessionless { request, expected }
         }
         (Request::Read(read), _) => NodeRequest::Read(Batch::One(join_query(read, first))),
@@ -68,7 +68,7 @@ pub fn join(request: Request, modifiers: &[Modifier]) -> NodeRequest {
         }
         (request, Modifier::Resume { seen }) => NodeRequest::Resume { request, seen },
         (mut request, _) => {
-            join_ops(ops_mut(&mut request), modifiers);
+            join_ops(request.ops_mut(), modifiers);
             NodeRequest::Standard(request)
         }
     }
@@ -88,15 +88,6 @@ pub fn split_ops(ops: &mut [Op]) -> Vec<Modifier> {
 pub fn join_ops(ops: &mut [Op], modifiers: &[Modifier]) {
     for (op, modifier) in iter::zip(ops, modifiers) {
         *op = join_op(mem::replace(op, Op::Invalid), *modifier);
-    }
-}
-
-fn ops_mut(request: &mut Request) -> &mut [Op] {
-    match request {
-        Request::Write(op) => slice::from_mut(op),
-        Request::Multi(ops) => ops,
-        Request::Once(once) => once.change.ops_mut(),
-        _ => &mut [],
     }
 }
 
@@ -135,7 +126,8 @@ fn split_op(op: Op) -> (Op, Modifier) {
         | Op::Delete { .. }
         | Op::SetData { .. }
         | Op::SetAcl { .. }
-        | Op::Check { .. } => (op, Modifier::Plain),
+        | Op::Check { .. }
+        | Op::Require { .. } => (op, Modifier::Plain),
         Op::CreateIfNotExists {
             path,
             data,

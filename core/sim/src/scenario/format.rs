@@ -219,7 +219,7 @@ fn op_text(op: &Op) -> String {
         Op::SetData { path, data, .. } => format!("set {path}{}", value(data)),
         Op::Delete { path, .. } => format!("delete {path}"),
         Op::SetAcl { path, .. } => format!("set-acl {path}"),
-        Op::Check { path, .. } => format!("check {path}"),
+        Op::Check { path, .. } | Op::Require { path, .. } => format!("check {path}"),
         Op::CreateIfNotExists { path, data, .. } => {
             format!("create-if-not-exists {path}{}", value(data))
         }

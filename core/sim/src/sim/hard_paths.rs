@@ -65,6 +65,8 @@ hard_paths! {
     protected_acls_inherited,
     writes_repeated_after_their_reply_was_dropped,
     writes_to_a_replaced_znode,
+    restarts_amid_requests_without_a_session,
+    writes_delivered_after_their_deadline,
     sessions_resumed_just_before_expiry,
     reads_in_read_only_sessions,
     refusals_in_read_only_sessions,

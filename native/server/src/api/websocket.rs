@@ -119,6 +119,7 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         node: node.clone(),
         wants_causes: options.causes,
         wants_reply_cache: options.reply_cache,
+        announced_level: options.level.then_some(0),
     });
     let account = poll_fn(|cx| Poll::Ready(node.open_account(cx.waker()))).await;
     let Ok(id) = node.open(address.clone(), sink) else {

@@ -8,12 +8,13 @@ use std::time::Instant;
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::flow::WAKE_PORTION;
-use otterkeeper_node::node::{Node, NodeOutput};
+use otterkeeper_node::node::{Node, NodeOutput, RefusalCause};
 use otterkeeper_node::request::{Error, Reply};
 
 use super::builder::{Builder, Built, Job};
 use super::config_znode;
 use super::handle::{Client, Shared, Waiting};
+use crate::api::refusal_cause;
 use crate::net::socket::closes_at_once;
 use crate::telemetry::audit::Audited;
 use crate::telemetry::incidents::{Incident, note};
@@ -170,6 +171,9 @@ fn deliver(
                     )
                 });
             }
+            if let Some(cause) = cause {
+                log_refusal(cause, conn, shared);
+            }
             if let Some((request, took)) = answered(client, now) {
                 // A refused write may never have left this member.
                 if request.operation.is_write() && reply.result.is_ok() {
@@ -195,6 +199,18 @@ fn deliver(
         _ => {}
     }
     true
+}
+
+/// Logs a refusal that ZooKeeper would not have made, since its clients see only an error code.
+fn log_refusal(cause: RefusalCause, conn: ConnId, shared: &Shared) {
+    if matches!(cause, RefusalCause::TooMuchWork | RefusalCause::AclTooLong) {
+        note(Incident::CostlyRequest, || {
+            let node = shared.node.borrow();
+            let (session, _) = node.view().client(conn).unwrap_or_default();
+            let why = refusal_cause::of_request(node.view(), cause);
+            format!("refused a request of session {:#x}: {why}", session.0)
+        });
+    }
 }
 
 /// Removes the connection's oldest request, which has its reply now, and times it.

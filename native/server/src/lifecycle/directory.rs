@@ -73,7 +73,7 @@ impl Directory {
     }
 
     /// See [`DataDir::is_in_place`]. Returns `None` if that cannot be checked now.
-    pub(super) async fn is_in_place(&self) -> Option<bool> {
+    pub(super) async fn is_in_place(&self) -> Option<io::Result<bool>> {
         let data = Arc::clone(&self.data);
         let check = background::run("directory", move || data.is_in_place());
         check.await.ok()

@@ -117,7 +117,7 @@ impl Logged {
         if let Some(handover) = now.handover.filter(|_| now.handover != before.handover) {
             let trouble = match handover.why {
                 Unfit::FullDisk => "disk is nearly full",
-                Unfit::LostDirectory => "data directory is gone",
+                Unfit::LostDirectory => "data directory is gone or unreachable",
                 _ => "data is corrupt",
             };
             let to = handover.to;

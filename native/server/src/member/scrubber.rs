@@ -79,9 +79,15 @@ impl Scrubber {
     async fn has_directory(&self) -> bool {
         if let Some(is_in_place) = self.lifecycle.has_directory().await {
             let path = self.host.data.display();
-            let message =
-                || format!("the data directory {path} is gone, or a copy has replaced it");
-            Damage::Directory.set((!is_in_place).then(message));
+            Damage::Directory.set(match is_in_place {
+                Ok(true) => None,
+                Ok(false) => Some(format!(
+                    "the data directory {path} is gone, or a copy has replaced it"
+                )),
+                Err(error) => Some(format!(
+                    "the data directory {path} cannot be reached: {error}"
+                )),
+            });
         }
         !Damage::Directory.is_open()
     }

@@ -337,13 +337,12 @@ impl DataDir {
     }
 
     /// Whether the path still leads to this directory, which may have been deleted or moved aside.
-    pub(crate) fn is_in_place(&self) -> bool {
-        self.path
-            .metadata()
-            .is_ok_and(|metadata| metadata.ino() == self.inode)
-            && ["lock", "identity"]
-                .iter()
-                .any(|name| self.path.join(name).exists())
+    ///
+    /// # Errors
+    /// If the path cannot be followed for another reason, such as a missing permission.
+    pub(crate) fn is_in_place(&self) -> io::Result<bool> {
+        let has = |name| self.path.join(name).try_exists();
+        Ok((has("lock")? || has("identity")?) && self.path.metadata()?.ino() == self.inode)
     }
 
     /// Whether the file `identity` has these contents, and whether it has a checksum.

@@ -68,7 +68,9 @@ impl Changed {
                 Some(("znode_type", type_of(*mode).into())),
             ),
             Op::RemoveRecursive { .. } => ("removeRecursive", None),
-            Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => return None,
+            Op::Check { .. } | Op::Require { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
+                return None;
+            }
         };
         Some(Self {
             operation,

@@ -64,9 +64,11 @@ impl Operation {
             Op::Create { .. } | Op::CreateIfNotExists { .. } => Self::Create,
             Op::SetData { .. } => Self::Set,
             Op::Delete { .. } | Op::RemoveRecursive { .. } => Self::Delete,
-            Op::SetAcl { .. } | Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
-                Self::Other
-            }
+            Op::SetAcl { .. }
+            | Op::Check { .. }
+            | Op::Require { .. }
+            | Op::CheckNotExists { .. }
+            | Op::Invalid => Self::Other,
         };
         let request = match request {
             NodeRequest::Standard(request) | NodeRequest::Sessionless { request, .. } => request,

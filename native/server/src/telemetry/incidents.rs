@@ -46,6 +46,8 @@ pub(crate) enum Incident {
     FailedLogin,
     /// A write was refused, because it is too long.
     LongWrite,
+    /// A request was refused, because it is too much work.
+    CostlyRequest,
     /// An HTTP request was refused, because its sender exceeded `--requests-per-second`.
     Throttled,
     /// A session has expired.
@@ -80,6 +82,7 @@ impl Incident {
             Self::Rebalanced => "rebalanced",
             Self::FailedLogin
             | Self::LongWrite
+            | Self::CostlyRequest
             | Self::Throttled
             | Self::SessionExpired
             | Self::SlowSync

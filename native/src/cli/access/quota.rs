@@ -4,6 +4,7 @@
 
 use std::process::ExitCode;
 
+use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Acl, Error, Op, ReadKind, Request, Response};
 use otterkeeper_node::service::quota::lookup::{Lookup, Quota, change};
 use otterkeeper_node::service::quota::{Limits, limits_path};
@@ -189,12 +190,12 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
     let mut all = old.map(|quota| quota.limits).unwrap_or_default();
     all.soft = (new.count.or(all.soft.0), new.bytes.or(all.soft.1));
     all.hard = (new.hard_count.or(all.hard.0), new.hard_bytes.or(all.hard.1));
-    write(session, &path, &all, old.map(|quota| quota.version)).await
+    write(session, &path, &all, old.map(|quota| quota.mzxid)).await
 }
 
 pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Result<(), Failure> {
     let path = args.path;
-    let Some((mut all, version)) = limits(session, &path).await? else {
+    let Some((mut all, mzxid)) = limits(session, &path).await? else {
         return Err(session.refuse(Error::NoNode, &format!("{path} has no quota")));
     };
     let named = args.count || args.bytes || args.hard_count || args.hard_bytes;
@@ -207,7 +208,7 @@ pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Resul
         all.hard.0.filter(|_| !goes(args.hard_count)),
         all.hard.1.filter(|_| !goes(args.hard_bytes)),
     );
-    write(session, &path, &all, Some(version)).await
+    write(session, &path, &all, Some(mzxid)).await
 }
 
 async fn look_up(session: &mut Session<'_>, path: &str) -> Result<Lookup, Failure> {
@@ -226,16 +227,15 @@ async fn look_up(session: &mut Session<'_>, path: &str) -> Result<Lookup, Failur
     Ok(lookup)
 }
 
-/// The limits of a subtree, and the version of the znode that holds them.
+/// The limits of a subtree, and the `mzxid` of the znode that holds them.
 pub(crate) async fn limits(
     session: &mut Session<'_>,
     path: &str,
-) -> Result<Option<(Limits, i32)>, Failure> {
+) -> Result<Option<(Limits, Index)>, Failure> {
     match session.look_up(ReadKind::Data, &limits_path(path)).await {
-        Ok(Response::Data { data, stat }) => Ok(Some((
-            Limits::parse(&data.unwrap_or_default()),
-            stat.version,
-        ))),
+        Ok(Response::Data { data, stat }) => {
+            Ok(Some((Limits::parse(&data.unwrap_or_default()), stat.mzxid)))
+        }
         Ok(_) => Ok(None),
         Err(failure) if failure.is(Error::NoNode) => Ok(None),
         Err(failure) => Err(failure),
@@ -248,10 +248,8 @@ pub(crate) async fn replace(
     path: &str,
     limits: &Limits,
 ) -> Result<(), Failure> {
-    let version = self::limits(session, path)
-        .await?
-        .map(|(_, version)| version);
-    let ops = prepare(session, path, limits, version).await?;
+    let mzxid = self::limits(session, path).await?.map(|(_, mzxid)| mzxid);
+    let ops = prepare(session, path, limits, mzxid).await?;
     session.multi(path, Request::Multi(ops)).await
 }
 
@@ -259,12 +257,10 @@ async fn write(
     session: &mut Session<'_>,
     path: &str,
     limits: &Limits,
-    version: Option<i32>,
+    mzxid: Option<Index>,
 ) -> Result<(), Failure> {
-    match <[Op; 1]>::try_from(prepare(session, path, limits, version).await?) {
-        Ok([op]) => session.request(path, Request::Write(op)).await.map(drop),
-        Err(ops) => session.change_all(path, Request::Multi(ops)).await,
-    }
+    let ops = prepare(session, path, limits, mzxid).await?;
+    session.change_all(path, Request::Multi(ops)).await
 }
 
 /// Creates the parents that a change of the limits needs, and returns its operations.
@@ -272,9 +268,9 @@ async fn prepare(
     session: &Session<'_>,
     path: &str,
     limits: &Limits,
-    version: Option<i32>,
+    mzxid: Option<Index>,
 ) -> Result<Vec<Op>, Failure> {
-    let (parents, ops) = change(path, version, limits);
+    let (parents, ops) = change(path, mzxid, limits);
     for parent in parents {
         session.create_if_missing(&parent, Acl::inherited()).await?;
     }

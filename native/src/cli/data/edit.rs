@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
-use otterkeeper_node::request::{Error, Op, ReadKind, Response};
+use otterkeeper_node::request::{Condition, Error, Op, ReadKind, Response};
 use otterkeeper_node::service::path;
 use tokio::process::Command;
 
@@ -58,7 +58,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         return Ok(());
     }
     let set = Op::set_data(path.clone(), Some(edited.to_owned().into()), stat.version);
-    match session.change(set).await {
+    match session.change_if(set, Condition::Mzxid(stat.mzxid)).await {
         Ok(_) => session.print(format_args!("Set {path}")),
         Err(failure) => {
             draft.is_kept = true;

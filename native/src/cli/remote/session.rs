@@ -4,12 +4,12 @@ mod output;
 
 use core::time::Duration;
 
-pub(crate) use otterkeeper_client::internal::first_failure;
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::base::words::quoted;
+pub(crate) use otterkeeper_node::request::first_failure;
 use otterkeeper_node::request::{
-    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
+    Acl, Condition, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
 };
 use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
@@ -153,9 +153,18 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    /// Conditions are the commands' own, so they need not fail below feature level 7.
+    async fn send(&self, request: Request) -> Result<Reply, ClientError> {
+        if request.has_condition() {
+            self.client.call_approximating(request).await
+        } else {
+            self.client.call(request).await
+        }
+    }
+
     /// Sends a request and returns the reply without printing.
     pub(crate) async fn call(&self, path: &str, request: Request) -> Result<Response, Failure> {
-        let reply = self.client.call(request).await?;
+        let reply = self.send(request).await?;
         reply.result.map_err(|error| Failure::Refused {
             error,
             path: path.to_owned(),
@@ -271,7 +280,7 @@ impl<'a> Session<'a> {
         path: &str,
         request: Request,
     ) -> Result<Response, Failure> {
-        let reply = self.client.call(request).await?;
+        let reply = self.send(request).await?;
         self.answered(path, &reply)
     }
 
@@ -299,6 +308,17 @@ impl<'a> Session<'a> {
     pub(crate) async fn change(&mut self, op: Op) -> Result<Response, Failure> {
         let reply = self.client.call(Request::Write(op.clone())).await?;
         self.changed(&op, &reply)
+    }
+
+    /// As `change`, if the znode meets the condition.
+    pub(crate) async fn change_if(
+        &mut self,
+        op: Op,
+        condition: Condition,
+    ) -> Result<Response, Failure> {
+        let Reply { zxid, result } = self.send(op.clone().only_if(condition)).await?;
+        let result = result.and_then(Response::into_last);
+        self.changed(&op, &Reply { zxid, result })
     }
 
     /// As `change`, when the reply is there already.

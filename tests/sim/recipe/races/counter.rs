@@ -56,9 +56,7 @@ impl Scenario for Adders {
             assert_eq!(*event, CounterEvent::Added { value });
             expected += self.additions[sender].remove(0);
         }
-        if !step.is_newer_than_request(PATH) {
-            assert_eq!(value(step.after), expected, "a change is lost");
-        }
+        assert_eq!(value(step.after), expected, "a change is lost");
     }
 
     fn check_end(&self, step: &Step) {

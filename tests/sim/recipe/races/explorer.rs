@@ -8,7 +8,7 @@ use std::hash::DefaultHasher;
 use std::rc::Rc;
 use std::thread;
 
-use otterkeeper_client::internal::first_failure;
+use otterkeeper_client::request::first_failure;
 use otterkeeper_core::client::{Event, Outcome};
 use otterkeeper_core::request::{Error, Request, Response};
 

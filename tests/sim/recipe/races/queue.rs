@@ -124,8 +124,6 @@ impl Job {
 struct Queue {
     clients: Vec<Client<Pool>>,
     jobs: Vec<Job>,
-    /// Whether the operator has deleted a receipt, but not its claim.
-    is_receipt_deleted: bool,
     includes: fn(&Edit) -> bool,
 }
 
@@ -135,7 +133,6 @@ impl Queue {
         Self {
             clients: (0..).zip(verdicts).map(client).collect(),
             jobs: Vec::new(),
-            is_receipt_deleted: false,
             includes,
         }
     }
@@ -146,18 +143,13 @@ impl Queue {
 
     /// No client takes a job from another one, or from another library.
     fn check_claims(&self, sender: usize, step: &Step) {
-        // Without its receipt, a worker can only give its claim back, and may hit the next one.
-        // The entry stays then, and the next worker learns of its loss.
-        let is_excused = self.is_receipt_deleted && step.deleted().count() == 1;
         for job in self.jobs.iter().filter(|job| job.client != sender) {
             let has_ended = job.has_claim(step.before) && !job.has_claim(step.after);
-            assert!(!has_ended || is_excused, "a rival has ended {job:?}");
+            assert!(!has_ended, "a rival has ended {job:?}");
         }
         for znode in step.deleted().filter(|znode| znode.parent() == TAKEN) {
             let is_foreign = znode.is_persistent() && !is_receipt(znode.name());
-            // Only its version distinguishes our claim from that of another library.
-            let looks_alike = znode.stat.version > 0 && step.is_newer_than_request(&znode.path);
-            assert!(!is_foreign || looks_alike, "a foreign claim is deleted");
+            assert!(!is_foreign, "a foreign claim is deleted");
         }
     }
 
@@ -172,13 +164,11 @@ impl Queue {
             let done = (job.worker, JobEvent::Done);
             assert!(self.clients[sender].events.contains(&done));
             assert_ne!(self.verdict(job), Verdict::GiveBack);
-            // The manual warns against replacing entries while their claims stay.
-            let is_replaced = step.is_newer_than_request(&entry.path) && job.has_claim(step.before);
-            assert!(job.entry(step.before).is_some() || is_replaced, "job lost");
+            assert!(job.entry(step.before).is_some(), "job lost");
             if self.verdict(job) == Verdict::SetAside {
                 let copy = set_aside.next().expect("the entry is set aside");
                 assert_eq!(without_number(copy.name()), without_number(entry.name()));
-                assert!(copy.data == entry.data || is_replaced, "an edit is lost");
+                assert_eq!(copy.data, entry.data, "an edit is lost");
             }
         }
         assert!(set_aside.next().is_none(), "a job is copied");
@@ -222,9 +212,6 @@ impl Scenario for Queue {
     }
 
     fn check(&mut self, step: &Step) {
-        self.is_receipt_deleted |= step
-            .edit
-            .is_some_and(|edit| edit.action == Action::Delete && is_receipt(&edit.path));
         if let Some(sender) = step.sender {
             self.check_claims(sender, step);
             self.check_entries(sender, step);

@@ -57,10 +57,7 @@ impl Scenario for Retries {
             assert!(claim.is_none(), "a claimed entry is moved");
             let copy = copies.next().expect("a deleted entry is moved");
             assert_eq!(without_number(copy.name()), without_number(entry.name()));
-            // The marker shows whether the whole queue was replaced, but not a single entry.
-            let is_replaced =
-                step.is_newer_than_request(&entry.path) && !step.is_newer_than_request("/q/failed");
-            assert!(copy.data == entry.data || is_replaced, "an edit is lost");
+            assert_eq!(copy.data, entry.data, "an edit is lost");
         }
         assert!(copies.next().is_none(), "an entry is copied");
 

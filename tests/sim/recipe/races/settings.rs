@@ -47,11 +47,7 @@ impl Writers {
                     assert!(step.has_changed(PATH));
                     if let Some(wanted) = update.version {
                         assert_eq!(wanted + 1, version);
-                        for key in &self.edited {
-                            // No operation can check that no key has been added.
-                            let is_new = step.is_newer_than_request(key);
-                            assert!(is_new, "the edit of {key} is overlooked");
-                        }
+                        assert!(self.edited.is_empty(), "{:?} is overlooked", self.edited);
                     }
                     apply(&update, &mut expected, step);
                 }
@@ -68,7 +64,6 @@ impl Writers {
         assert_eq!(step.after.values(PATH), expected);
         if let Some(root) = step.before.get(PATH)
             && ![0, 32].contains(&root.data.len())
-            && !step.is_newer_than_request(PATH)
         {
             assert!(!step.has_changed(PATH), "other data is overwritten");
         }

@@ -11,6 +11,7 @@ use otterkeeper_core::service::path;
 use super::client::{AnyClient, Client, any};
 use super::explorer::{Scenario, Step, explore};
 use super::operator::create;
+use super::tree::Znode;
 
 const ROOT: &str = "/top/tree";
 const SUBTREE: [&str; 4] = [ROOT, "/top/tree/a", "/top/tree/a/b", "/top/tree/c"];
@@ -32,6 +33,8 @@ struct Operations {
     lasting: BTreeSet<&'static str>,
     /// The znodes that have existed at any time.
     known: BTreeSet<String>,
+    /// The znodes that were created below one with the old ACL, and may have inherited it.
+    born_early: BTreeSet<String>,
     ended: usize,
 }
 
@@ -50,6 +53,7 @@ impl Operations {
             operations: operations.into(),
             lasting: SUBTREE.into(),
             known: BTreeSet::new(),
+            born_early: BTreeSet::new(),
             ended: 0,
         }
     }
@@ -64,6 +68,11 @@ impl Operations {
                     let acl_version = step.after.get(path).unwrap().stat.aversion;
                     assert_eq!(acl_version, 1, "{path}");
                 }
+                let mut znodes = step.after.subtree(ROOT);
+                let escaped = znodes.find(|znode| {
+                    znode.stat.aversion == 0 && self.born_early.contains(&znode.path)
+                });
+                assert_eq!(escaped.map(|znode| &znode.path), None);
             }
             (Operation::Walk, SubtreeEvent::Found(found)) => {
                 let mut paths = BTreeSet::new();
@@ -97,6 +106,21 @@ impl Scenario for Operations {
         });
         self.known
             .extend(step.before.znodes().map(|znode| znode.path.clone()));
+        for znode in step.created() {
+            let parent = step
+                .after
+                .get(znode.parent())
+                .filter(|_| znode.path != ROOT);
+            let is_old = |parent: &Znode| {
+                let is_original = self.lasting.contains(&*parent.path);
+                parent.stat.aversion == 0 && (is_original || self.born_early.contains(&parent.path))
+            };
+            if parent.is_some_and(is_old) {
+                self.born_early.insert(znode.path.clone());
+            } else {
+                self.born_early.remove(&znode.path);
+            }
+        }
         let Some(sender) = step.sender else {
             return;
         };

@@ -211,6 +211,7 @@ fn command(draw: &mut Draw<'_>) -> Bytes {
             change: Index(draw.number()),
         },
         _ => LogCommand::Write {
+            inherits: draw.below(2) == 0,
             session,
             epoch: Index(draw.near(session.0)),
             number: draw.number(),

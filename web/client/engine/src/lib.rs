@@ -154,6 +154,7 @@ impl Engine {
             Ok(Some(ServerFrame::ReplyCache(cache))) => {
                 self.input(Input::ReplyCache { link, cache })
             }
+            Ok(Some(ServerFrame::Level(level))) => self.input(Input::Level { link, level }),
             Ok(Some(ServerFrame::Bye(reason))) => self.input(Input::Ended {
                 link,
                 reason: Some(reason),

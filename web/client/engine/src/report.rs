@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::Outcome;
-use otterkeeper_protocol::internal::{first_failure, no_room_for_claims};
+use otterkeeper_protocol::internal::no_room_for_claims;
+use otterkeeper_protocol::request::first_failure;
 use otterkeeper_protocol::request::{Error, Response, Stat, WatchEvent};
 use serde::Serialize;
 

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use otterkeeper_sim::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_sim::base::rng::Rng;
 use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::request::Response;
 use otterkeeper_sim::sim::{LinkProfile, PacketBody, Sim, SimAction, SimSettings};
 use otterkeeper_sim::wire::client::{ClientFrame, ServerFrame, decode_client, encode_server};
 use wasm_bindgen::prelude::*;
@@ -17,6 +18,8 @@ pub struct Simulator {
     sim: Sim,
     rng: Rng,
     arrived: VecDeque<PacketBody>,
+    /// Whether the feature level has been taken, which precedes the reply to a connect.
+    has_announced: bool,
 }
 
 fn node(id: u8) -> NodeId {
@@ -43,6 +46,7 @@ impl Simulator {
             sim,
             rng: Rng::stream(seed, SCRIPT_STREAM),
             arrived: VecDeque::new(),
+            has_announced: false,
         }
     }
 
@@ -65,6 +69,14 @@ impl Simulator {
 
     /// Takes the frame that has arrived, or `None` if the connection broke.
     pub fn take(&mut self) -> Option<Vec<u8>> {
+        if let PacketBody::Reply { reply, .. } = self.arrived.front()?
+            && matches!(reply.result, Ok(Response::Connected { .. }))
+        {
+            self.has_announced = !self.has_announced;
+            if self.has_announced {
+                return Some(encode_server(&ServerFrame::Level(self.sim.settings().level)).into());
+            }
+        }
         let frame = match self.arrived.pop_front()? {
             PacketBody::Reply { tag: id, reply, .. } => ServerFrame::Reply { id, reply },
             PacketBody::Watch { event, .. } => ServerFrame::Event(event),

@@ -17,7 +17,9 @@ pub(super) mod watchers;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use otterkeeper_sim::request::{Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode};
+use otterkeeper_sim::request::{
+    Condition, Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode,
+};
 use otterkeeper_sim::service::path;
 use otterkeeper_sim::service::quota::Usage;
 
@@ -122,20 +124,15 @@ impl Znodes {
         self.chosen.editor.as_mut().map(change);
     }
 
-    /// Saves the draft, if the znode still has the version that the draft started from.
+    /// Saves the draft, if the znode has not changed since the draft started.
     pub fn save(&mut self) -> Option<Ask> {
         let editor = self.chosen.editor().filter(|editor| editor.is_changed())?;
         let data = editor.draft.clone().filter(|_| !self.is_busy)?;
-        // A znode that was deleted and created again can have the same version, so the server would
-        // not notice.
-        if editor.stored.stat.czxid != editor.base.stat.czxid {
-            self.outcome = Some(Err(Refusal::Error(Error::BadVersion)));
-            return None;
-        }
         let path = self.chosen.path.clone();
         let set = Op::set_data(path.clone(), Some(data.clone()), editor.base.stat.version);
+        let save = set.only_if(Condition::Mzxid(editor.base.stat.mzxid));
         (self.is_busy, self.outcome) = (true, None);
-        Some((Purpose::Save(path, data), Request::Write(set)))
+        Some((Purpose::Save(path, data), save))
     }
 
     pub fn open(&mut self, dialog: Option<Dialog>) {
@@ -184,6 +181,7 @@ impl Znodes {
                 }
             }
             Purpose::Save(path, data) => {
+                let result = result.and_then(Response::into_last);
                 let stored = self.chosen.stat().unwrap_or_default().data_length;
                 let bytes = data.len() as i64 - i64::from(stored);
                 let more = Usage { count: 0, bytes };
@@ -215,8 +213,10 @@ impl Znodes {
         // create.
         let is_new = matches!(self.dialog, Some(Dialog::Create { .. }));
         let is_deletion = matches!(self.dialog, Some(Dialog::Delete(_)));
-        let (path, done) = match result.and_then(first_result) {
-            Err(Error::NoNode | Error::NotEmpty) if is_deletion && self.chosen.stat().is_some() => {
+        let (path, done) = match result.and_then(Response::into_last) {
+            Err(Error::NoNode | Error::NotEmpty | Error::BadVersion)
+                if is_deletion && self.chosen.stat().is_some() =>
+            {
                 let count = self.doom();
                 self.outcome = Some(Err(Refusal::Recounted));
                 return vec![count];
@@ -368,15 +368,6 @@ impl Znodes {
     }
 }
 
-/// A transaction's reply is a success even if it failed: the error is among its results.
-fn first_result(response: Response) -> Result<Response, Error> {
-    let Response::Multi(results) = response else {
-        return Ok(response);
-    };
-    let mut telling = results.into_iter().filter(|one| *one != Err(Error::Ok));
-    telling.next().unwrap_or(Err(Error::RuntimeInconsistency))
-}
-
 #[cfg(test)]
 mod tests {
     use otterkeeper_sim::base::id::Index;
@@ -404,15 +395,19 @@ mod tests {
         znodes
     }
 
+    fn saving_over_version_1() -> Request {
+        let unchanged = Condition::Mzxid(value("one", 1).stat.mzxid);
+        Op::set_data("/a", Some("mine".into()), 1).only_if(unchanged)
+    }
+
     #[test]
     fn a_draft_survives_leaving_and_is_saved_over_the_version_that_it_started_from() {
         let mut znodes = editing();
         znodes.visit("#/znodes/b");
         znodes.visit("#/znodes/a");
         answer(&mut znodes, Ok(value("theirs", 2)));
-        let Some((of, Request::Write(Op::SetData { version: 1, .. }))) = znodes.save() else {
-            panic!("not over version 1");
-        };
+        let (of, save) = znodes.save().unwrap();
+        assert_eq!(save, saving_over_version_1());
         assert_eq!(znodes.save(), None, "a save is under way");
         znodes.answered(of, Err(Error::BadVersion));
         assert_eq!(&*znodes.chosen.editor().unwrap().text, "mine");
@@ -426,8 +421,7 @@ mod tests {
         let mut again = value("other", 1);
         (again.stat.czxid, again.stat.mzxid) = (Index(8), Index(9));
         answer(&mut znodes, Ok(again));
-        assert_eq!(znodes.save(), None);
-        assert_eq!(znodes.outcome, Some(Err(Refusal::Error(Error::BadVersion))));
+        assert_eq!(znodes.save().unwrap().1, saving_over_version_1());
     }
 
     #[test]

@@ -11,8 +11,8 @@ use crate::base::id::ConnId;
 use crate::base::time::Span;
 use crate::node::NodeInput;
 use crate::request::{
-    Acl, Batch, Change, Connect, CreateMode, List, NodeRequest, Once, Op, Query, Read, ReadKind,
-    Reconfig, Request, SetWatches, Subject, WatchKind, WatchMode,
+    Acl, Batch, Change, Condition, Connect, CreateMode, List, NodeRequest, Once, Op, Query, Read,
+    ReadKind, Reconfig, Request, SetWatches, Subject, WatchKind, WatchMode,
 };
 
 /// The requests that a server accepts from one connection before it has answered any.
@@ -40,6 +40,7 @@ pub(super) const fn dimensions(action: Action) -> (&'static [Dimension], bool) {
     };
     match kind {
         Kind::CreatePersistent
+        | Kind::CreateInheriting
         | Kind::Delete
         | Kind::SetData
         | Kind::SetAcl
@@ -52,6 +53,7 @@ pub(super) const fn dimensions(action: Action) -> (&'static [Dimension], bool) {
         | Kind::CreateContainerSequential
         | Kind::CreateTtlSequential
         | Kind::Check
+        | Kind::Require
         | Kind::Multi
         | Kind::Once
         | Kind::CreateIfNotExists
@@ -229,6 +231,12 @@ fn request(kind: RequestKind, scene: &Scene) -> NodeRequest {
             version,
         }),
         Kind::Check => write(scene, |path| Op::Check { path, version }),
+        Kind::Require => write(scene, |path| {
+            Op::require(path, Condition::MayDeleteChildren)
+        }),
+        Kind::CreateInheriting => write(scene, |path| {
+            Op::create(format!("{path}-"), data(), CreateMode::Persistent).inheriting()
+        }),
         Kind::Once => {
             let ops = write(scene, set_data).ops().unwrap_or_default().to_vec();
             Request::Once(Once {

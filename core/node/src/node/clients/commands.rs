@@ -12,6 +12,8 @@
 //! A request to change the membership or to end a session is the exception: it was checked only
 //! against the cluster's state at that time. Its command is *bound* to one leader, and is never
 //! sent to another.
+//!
+//! A write without a session has a deadline, after which the leader ignores it.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -21,10 +23,11 @@ use bytes::Bytes;
 use crate::base::batch::{Batch, Load};
 use crate::base::id::{ConnId, NodeId, Term};
 use crate::base::time::Time;
-use crate::config::Flaw;
+use crate::config::{DEADLINE_LEVEL, Flaw, without_drift};
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::wire::message::PeerMessage;
+use crate::wire::{self, Deadline};
 
 #[derive(Clone)]
 pub(super) struct Commands {
@@ -48,12 +51,16 @@ pub(super) struct Commands {
     batch: Batch,
     /// The bound commands that are not applied yet, each with its leader once there is one.
     bound: Vec<(CommandOrigin, Option<(Term, NodeId)>)>,
+    /// The term and the round of the latest heartbeat, and when it arrived.
+    heartbeat: (Term, u64, Time),
 }
 
 #[derive(Clone)]
 struct Pending {
     origin: CommandOrigin,
     command: Bytes,
+    /// From this time on, it must not enter a log.
+    deadline: Time,
 }
 
 impl Pending {
@@ -97,6 +104,7 @@ impl Commands {
             resend_at: Time::NEVER,
             batch: Batch::new(),
             bound: Vec::new(),
+            heartbeat: (Term(0), 0, Time(0)),
         }
     }
 
@@ -115,8 +123,22 @@ impl Commands {
     }
 
     pub(super) fn push(&mut self, origin: CommandOrigin, command: Bytes) {
+        self.push_until(origin, command, Time::NEVER);
+    }
+
+    pub(super) fn push_until(&mut self, origin: CommandOrigin, command: Bytes, deadline: Time) {
         self.bytes += command.len() as u64;
-        self.queue.push_back(Pending { origin, command });
+        self.queue.push_back(Pending {
+            origin,
+            command,
+            deadline,
+        });
+    }
+
+    pub(super) fn note_heartbeat(&mut self, term: Term, round: u64, now: Time) {
+        if (term, round) > (self.heartbeat.0, self.heartbeat.1) {
+            self.heartbeat = (term, round, now);
+        }
     }
 
     /// Binds a command to the current leader, or to the next one during an election.
@@ -267,15 +289,18 @@ impl Commands {
             .batch
             .leaves(load, replica.config.batch_wait, replica.now);
         let window = window(replica);
-        while leaves && self.next(window).is_some() {
+        // A deadline counts from one of this leader's heartbeats.
+        let has_heartbeat = self.heartbeat.0 == replica.raft.term();
+        let is_ready = |pending: &&Pending| has_heartbeat || pending.deadline == Time::NEVER;
+        while leaves && self.next(window).filter(is_ready).is_some() {
             let mut commands = Vec::new();
             let mut bytes = 0;
-            while let Some(pending) = self.next(window) {
+            while let Some(pending) = self.next(window).filter(is_ready) {
                 bytes += pending.command.len() as u64;
                 if !commands.is_empty() && bytes > replica.config.append_bytes {
                     break;
                 }
-                commands.push(pending.command.clone());
+                commands.push(self.forwarded(pending, replica));
                 self.sent_bytes += pending.weight();
                 self.sent += 1;
             }
@@ -284,6 +309,20 @@ impl Commands {
         if self.sent > 0 && self.resend_at == Time::NEVER {
             self.resend_at = replica.now + replica.config.retry;
         }
+    }
+
+    /// The leader sent its heartbeat before that arrived, so the deadline passes there first.
+    fn forwarded(&self, pending: &Pending, replica: &Replica) -> Bytes {
+        let has_deadline = pending.deadline != Time::NEVER
+            && replica.machine.features() >= DEADLINE_LEVEL
+            && !replica.config.has_planted_bug(Flaw::LateWritesRun);
+        if !has_deadline {
+            return pending.command.clone();
+        }
+        let (term, round, arrived) = self.heartbeat;
+        let left = pending.deadline.since(arrived);
+        let after = without_drift(left, replica.config.clock_drift_per_mille);
+        wire::with_deadline(&pending.command, Deadline { term, round, after })
     }
 
     fn send(&mut self, leader: NodeId, commands: Vec<Bytes>, replica: &mut Replica) {

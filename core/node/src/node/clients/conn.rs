@@ -1,7 +1,7 @@
 //! One client connection: its identities, its session, and its requests without a reply.
 
+use alloc::collections::VecDeque;
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use super::reply_queue::ReplyQueue;
 use super::session_lease::Lease;
@@ -24,8 +24,8 @@ pub(super) struct Conn {
     /// The last write that was applied, and the last that may change the ACL of a znode.
     pub(super) applied: u64,
     pub(super) acl_changed_by: u64,
-    /// The writes that are going to fail because of an inherited ACL.
-    pub(super) locked_out: Vec<u64>,
+    /// The unanswered writes that inherit an ACL.
+    pub(super) inheriting: VecDeque<u64>,
     pub(super) replies: ReplyQueue,
     /// When the client asked for its session.
     pub(super) asked_at: Time,
@@ -72,7 +72,7 @@ impl Conn {
             numbered: 0,
             applied: 0,
             acl_changed_by: 0,
-            locked_out: Vec::new(),
+            inheriting: VecDeque::new(),
             replies: ReplyQueue::new(),
             asked_at: Time(0),
             lease: Lease::unlimited(),

@@ -78,12 +78,18 @@ enum Source {
 struct Reader {
     conn: ConnId,
     ids: Identities,
+    is_zookeeper: bool,
     verdicts: Verdicts,
 }
 
 impl Events {
     /// A connection's events of a burst.
-    pub(super) fn of_burst(conn: ConnId, ids: Identities, burst: Arc<Burst>) -> Self {
+    pub(super) fn of_burst(
+        conn: ConnId,
+        ids: Identities,
+        is_zookeeper: bool,
+        burst: Arc<Burst>,
+    ) -> Self {
         let first = |&group: &u32| Reverse([burst.groups[group as usize][0], group, 0]);
         let next = burst
             .watchers
@@ -92,11 +98,11 @@ impl Events {
             .flatten()
             .map(first)
             .collect();
-        Self::new(conn, ids, Source::Burst { burst, next })
+        Self::new(conn, ids, is_zookeeper, Source::Burst { burst, next })
     }
 
     /// The events that these watches would have had after `since`; `None` if the history does not
-    /// reach so far back.
+    /// reach so far back. ZooKeeper's protocol has no such replay.
     pub(super) fn missed(
         conn: ConnId,
         ids: Identities,
@@ -110,14 +116,15 @@ impl Events {
             since,
             cursor: since.completed().into(),
         };
-        Some(Self::new(conn, ids, source))
+        Some(Self::new(conn, ids, false, source))
     }
 
-    fn new(conn: ConnId, ids: Identities, source: Source) -> Self {
+    fn new(conn: ConnId, ids: Identities, is_zookeeper: bool, source: Source) -> Self {
         let verdicts = Verdicts::default();
         let reader = Reader {
             conn,
             ids,
+            is_zookeeper,
             verdicts,
         };
         Self { source, reader }
@@ -181,10 +188,9 @@ impl Events {
 
 impl Reader {
     fn notify(&mut self, cursor: WatchCursor, change: &Change, replica: &mut Replica) {
-        let is_readable = change
-            .acl
-            .as_ref()
-            .is_none_or(|list| self.verdicts.permits(list, self.ids.all(), Acl::READ));
+        let is_readable = change.is_visible(self.is_zookeeper, |list| {
+            self.verdicts.permits(list, self.ids.all(), Acl::READ)
+        });
         replica.spent +=
             self.verdicts.take_cost() + u64::from(!is_readable) + change.path.len() as u64 / 1_024;
         if is_readable {

@@ -127,8 +127,9 @@ impl Clients {
         self.watches
             .fire(change, cursor.zxid(), &mut |conn, event| {
                 let may_read = conns.get(&conn).is_some_and(|client| {
-                    let list = change.acl.as_ref();
-                    list.is_none_or(|list| acl::permits(list, client.ids.all(), Acl::READ))
+                    change.is_visible(client.is_zookeeper, |list| {
+                        acl::permits(list, client.ids.all(), Acl::READ)
+                    })
                 });
                 if may_read {
                     replica.out.push(NodeOutput::Notify {
@@ -175,9 +176,6 @@ impl Clients {
 
 /// Whether a change can become an event for every connection within one step.
 fn is_cheap(change: &Change) -> bool {
-    change.path.len() < 256
-        && change
-            .acl
-            .as_ref()
-            .is_none_or(|list| !acl::is_long(list.len()))
+    let mut lists = change.acl.iter().chain(&change.parent_acl);
+    change.path.len() < 256 && lists.all(|list| !acl::is_long(list.len()))
 }

@@ -5,7 +5,8 @@ use bytes::{Bytes, BytesMut};
 use super::tree_limit::Growth;
 use crate::base::id::{Index, SessionId};
 use crate::node::access::Identities;
-use crate::request::{Acl, Op};
+use crate::node::cause::{Failure, RefusalCause};
+use crate::request::{Acl, Error, Op};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::tree::Tree;
 use crate::wire;
@@ -20,6 +21,7 @@ impl WriteRequest {
             | Op::SetAcl { .. } => true,
             Op::Delete { .. }
             | Op::Check { .. }
+            | Op::Require { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => false,
@@ -33,6 +35,7 @@ impl WriteRequest {
             | Op::SetAcl { .. }
             | Op::Delete { .. }
             | Op::Check { .. }
+            | Op::Require { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => false,
@@ -48,6 +51,7 @@ impl WriteRequest {
             Op::SetData { .. }
             | Op::Delete { .. }
             | Op::Check { .. }
+            | Op::Require { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => None,
@@ -79,10 +83,40 @@ impl WriteRequest {
         matches!(self, Self::Close)
     }
 
-    /// Whether the log of a cluster at this feature level can hold it. No level has a stored form
-    /// for an extension in a `Once`.
-    pub(super) fn is_supported_at(&self, _level: u32) -> bool {
-        self.once().is_none() || !self.has_extension()
+    /// Whether a create asks for its parent's ACL.
+    pub(super) fn inherits(&self) -> bool {
+        self.operations().iter().any(inherits)
+    }
+
+    /// Leaves the choice of ACLs to the state machine. Returns whether the write needs version 5 of
+    /// commands, for that or for a condition.
+    pub(super) fn leave_acls_to_log(&mut self) -> bool {
+        let mut is_needed = false;
+        for op in self.operations_mut() {
+            is_needed |= match op {
+                // The log has only one spelling.
+                Op::Create { acl, .. } if Acl::is_inherited(acl) => {
+                    if acl.len() > 1 {
+                        *acl = Acl::inherited();
+                    }
+                    true
+                }
+                Op::Create { acl, .. } => Acl::source(acl).is_some(),
+                op => op.is_condition(),
+            };
+        }
+        is_needed
+    }
+
+    /// Why no command can hold it, if none can.
+    pub(super) fn check_encoding(&self, inherits: bool) -> Result<(), Failure> {
+        if !inherits && self.has_condition() {
+            Err(RefusalCause::OldLevel.into())
+        } else if (inherits || self.once().is_some()) && self.has_extension() {
+            Err(Error::Unimplemented.into())
+        } else {
+            Ok(())
+        }
     }
 
     /// The command for this session, epoch and number. `room` is spare memory.
@@ -90,10 +124,11 @@ impl WriteRequest {
         &self,
         id: (SessionId, Index, u64),
         ids: &Identities,
+        inherits: bool,
         room: &mut BytesMut,
     ) -> Bytes {
         if !self.has_extension() {
-            return wire::encode_write(id, ids.encoded(), self, room);
+            return wire::encode_write(id, ids.encoded(), self, inherits, room);
         }
         let (session, epoch, number) = id;
         wire::encode_log_command(&LogCommand::Write {
@@ -102,6 +137,11 @@ impl WriteRequest {
             number,
             ids: ids.all().to_vec(),
             request: self.clone(),
+            inherits,
         })
     }
+}
+
+pub(super) fn inherits(op: &Op) -> bool {
+    matches!(op, Op::Create { acl, .. } if Acl::is_inherited(acl))
 }

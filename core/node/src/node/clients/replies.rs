@@ -232,7 +232,7 @@ impl Clients {
                     continue;
                 }
                 PendingReply::Unproposed(_, ids, write) => {
-                    match self.propose_sessionless((conn, tag), &ids, *write, replica) {
+                    match self.propose_sessionless((conn, tag), ids, write, replica) {
                         Ok(()) => return,
                         Err(failure) => Err(failure),
                     }

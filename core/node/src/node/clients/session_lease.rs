@@ -189,10 +189,10 @@ impl Clients {
     }
 
     fn send_held(&mut self, conn: ConnId, work: u64, replica: &mut Replica) -> bool {
-        let Some(Lease { held, .. }) = self.conns.get_mut(&conn).map(|client| &mut client.lease)
-        else {
+        let Some(client) = self.conns.get_mut(&conn) else {
             return true;
         };
+        let (held, is_zookeeper) = (&mut client.lease.held, client.is_zookeeper);
         let limit = replica.work() + work;
         while let Some(next) = held.pop_front() {
             match next {
@@ -205,7 +205,8 @@ impl Clients {
                     replica.out.push(*output);
                 }
                 Held::Burst(burst, ids) => {
-                    held.push_front(Held::Events(Box::new(Events::of_burst(conn, ids, burst))));
+                    let events = Events::of_burst(conn, ids, is_zookeeper, burst);
+                    held.push_front(Held::Events(Box::new(events)));
                 }
                 Held::Events(mut events) => {
                     if !events.emit(limit, replica) {

@@ -1,8 +1,9 @@
 //! Methods of [`Clients`] for connections without a session, such as those of HTTP requests. Their
 //! reads write nothing to the log, and a write is one entry.
-// See docs/design-rules.md#sessions-through-the-log.
+// See docs/design-rules.md#writes-without-a-session.
 
 use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Clients;
 use super::commands::CommandOrigin;
@@ -11,12 +12,58 @@ use super::read_only::why_no_writes;
 use super::reply_queue::PendingReply;
 use super::write::check_command;
 use crate::base::id::{ConnId, SessionId};
+use crate::base::time::{Span, Time};
 use crate::node::access::Identities;
-use crate::node::cause::Failure;
+use crate::node::cause::{CloseCause, Failure};
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::request::{Error, Expected, Op, Request, Response};
 use crate::service::command::{LogCommand, Origin, WriteRequest};
 use crate::wire;
+
+/// How long a write without a session may take.
+pub const WRITE_LIMIT: Span = Span::from_ms(10_000);
+
+/// The next unanswered write of each connection without a session.
+#[derive(Clone, Default)]
+pub(super) struct SessionlessWrites {
+    /// When each times out, and its ticket once it is a command.
+    by_conn: BTreeMap<ConnId, (Time, Option<u64>)>,
+    by_time: BTreeSet<(Time, ConnId)>,
+    /// The connections that wait for the result of a command.
+    by_ticket: BTreeMap<u64, ConnId>,
+}
+
+impl SessionlessWrites {
+    pub(super) fn len(&self) -> usize {
+        self.by_ticket.len()
+    }
+
+    pub(super) fn deadline(&self) -> Time {
+        self.by_time.first().map_or(Time::NEVER, |(time, _)| *time)
+    }
+
+    /// Starts the time of a connection's next write, unless it is running.
+    fn begin(&mut self, conn: ConnId, now: Time) -> &mut (Time, Option<u64>) {
+        let write = self
+            .by_conn
+            .entry(conn)
+            .or_insert((now + WRITE_LIMIT, None));
+        self.by_time.insert((write.0, conn));
+        write
+    }
+
+    /// Forgets a connection's write. Returns whether it was a command.
+    pub(super) fn end(&mut self, conn: ConnId) -> bool {
+        let Some((time, ticket)) = self.by_conn.remove(&conn) else {
+            return false;
+        };
+        self.by_time.remove(&(time, conn));
+        ticket
+            .map(|ticket| self.by_ticket.remove(&ticket))
+            .is_some()
+    }
+}
 
 impl Clients {
     pub(super) fn sessionless_request(
@@ -28,8 +75,9 @@ impl Clients {
         replica: &mut Replica,
     ) {
         if self.takes_no_writes(replica) {
-            return self.close(conn, why_no_writes(self.outage(replica), replica), replica);
+            self.close(conn, why_no_writes(self.outage(replica), replica), replica);
         }
+        // It stays open while an earlier write is on its way, and this request then waits too.
         let Some(client) = self.conns.get_mut(&conn) else {
             return;
         };
@@ -42,14 +90,10 @@ impl Clients {
             _ if !replica.accepts(&ids) => return self.refuse_unproved(conn, tag, replica),
             Request::Sync { path } => PendingReply::Sync(self.confirm(conn, replica), path),
             Request::AddWatch { .. } => PendingReply::Local(ids, request, None),
-            Request::Write(op)
-                if replica.machine.accepts_sessionless_writes() && !op.is_extension() =>
-            {
-                let write = WriteRequest::Op(op.clone());
-                let is_certain = !write.inherits()
-                    || client.replies.is_empty()
-                        && client.can_inherit_now(&write, replica.machine.tree());
-                let confirmation = if is_certain {
+            Request::Write(op) if !op.is_extension() && !op.is_condition() => {
+                self.sessionless.begin(conn, replica.now);
+                // Below level 7, a confirmation shows that the link works and the tree is current.
+                let confirmation = if replica.machine.has_conditions() {
                     0
                 } else {
                     self.confirm(conn, replica)
@@ -66,15 +110,40 @@ impl Clients {
     pub(super) fn propose_sessionless(
         &mut self,
         (conn, tag): (ConnId, u64),
+        ids: Identities,
+        write: Box<(Op, Option<Expected>)>,
+        replica: &mut Replica,
+    ) -> Result<(), Failure> {
+        let pending = if replica.machine.initialised() {
+            let queued = self.queue_sessionless(conn, &ids, *write, replica);
+            PendingReply::Write(queued.inspect_err(|_| _ = self.sessionless.end(conn))?)
+        } else {
+            // A new cluster has a leader just before the entry that sets its feature level.
+            PendingReply::Unproposed(self.confirm(conn, replica), ids, write)
+        };
+        let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
+        client.replies.put_back(tag, pending);
+        self.has_released = true;
+        Ok(())
+    }
+
+    /// Returns the ticket.
+    fn queue_sessionless(
+        &mut self,
+        conn: ConnId,
         ids: &Identities,
         (op, expected): (Op, Option<Expected>),
         replica: &Replica,
-    ) -> Result<(), Failure> {
+    ) -> Result<u64, Failure> {
+        if !replica.machine.accepts_sessionless_writes() {
+            return Err(Error::Unimplemented.into());
+        }
         let mut request = WriteRequest::Op(op);
         if request.creates_ephemeral() {
             return Err(Error::BadArguments.into());
         }
-        let is_locked_out = request.inherits() && request.inherit(ids, replica);
+        let has_inherited_acl = request.inherits();
+        let inherits = request.inherit(ids, self.pending_bytes(), replica);
         self.check_write(conn, SessionId(0), &request, replica)?;
         let origin = self.next_origin(replica);
         let command = wire::encode_log_command(&LogCommand::SessionlessWrite {
@@ -82,17 +151,20 @@ impl Clients {
             ids: ids.all().to_vec(),
             op: request.operations()[0].clone(),
             expected,
+            inherits,
         });
         check_command(&request, &command, ids, self.pending_bytes(), replica)?;
         let number = origin.ticket;
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
-        client.locked_out.extend(is_locked_out.then_some(number));
-        client.replies.put_back(tag, PendingReply::Write(number));
-        self.attaching.insert(number, conn);
-        self.commands
-            .push(CommandOrigin::Write { conn, number }, command);
-        self.has_released = true;
-        Ok(())
+        client
+            .inheriting
+            .extend(has_inherited_acl.then_some(number));
+        let (deadline, ticket) = self.sessionless.begin(conn, replica.now);
+        *ticket = Some(number);
+        let origin = CommandOrigin::Write { conn, number };
+        self.commands.push_until(origin, command, *deadline);
+        self.sessionless.by_ticket.insert(number, conn);
+        Ok(number)
     }
 
     /// A write without a session was applied. If its client is here, the write is answered.
@@ -103,9 +175,40 @@ impl Clients {
         replica: &mut Replica,
     ) {
         if self.is_own(origin, replica)
-            && let Some(conn) = self.attaching.remove(&origin.ticket)
+            && let Some(&conn) = self.sessionless.by_ticket.get(&origin.ticket)
         {
+            self.sessionless.end(conn);
             self.answer_write(conn, origin.ticket, result, replica);
+        }
+    }
+
+    /// Whether a connection must stay open despite this reason to close it, because its write may
+    /// be on its way to the leader. The client could otherwise retry, and be overwritten later.
+    pub(super) fn awaits_write(&mut self, conn: ConnId, reason: CloseCause) -> bool {
+        let Some(&(_, Some(ticket))) = self.sessionless.by_conn.get(&conn) else {
+            return false;
+        };
+        // The result may still come when a link recovers. Otherwise, only the time has to pass.
+        use Outage::{Behind, NoLeader, Unconfirmed};
+        if !matches!(reason, CloseCause::Outage(Behind | NoLeader | Unconfirmed))
+            && self.sessionless.by_ticket.remove(&ticket).is_some()
+        {
+            self.commands.forget(conn);
+        }
+        true
+    }
+
+    /// Closes the connections whose writes have timed out.
+    pub(super) fn time_out_writes(&mut self, replica: &mut Replica) {
+        while let Some(&(deadline, conn)) = self.sessionless.by_time.first()
+            && deadline <= replica.now
+        {
+            let cause = if self.sessionless.end(conn) {
+                CloseCause::WriteTimedOut
+            } else {
+                CloseCause::Outage(Outage::Unconfirmed)
+            };
+            self.close(conn, cause, replica);
         }
     }
 }

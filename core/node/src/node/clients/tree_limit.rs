@@ -13,7 +13,7 @@ use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
 use crate::node::replica::Replica;
 use crate::request::{Acl, CreateMode, Op};
-use crate::service::acl::is_open;
+use crate::service::acl::{is_open, text_bytes};
 use crate::service::path;
 use crate::service::tree::Tree;
 
@@ -206,6 +206,7 @@ impl Growth {
                 self.deleted.extend(freed);
             }
             Op::Check { .. }
+            | Op::Require { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => {}
@@ -254,12 +255,7 @@ fn data_len(path: &str, tree: &Tree) -> Option<usize> {
 
 /// The open ACL is not stored.
 fn acl_len(acl: &[Acl]) -> usize {
-    if is_open(acl) {
-        return 0;
-    }
-    acl.iter()
-        .map(|entry| entry.scheme.len() + entry.id.len())
-        .sum()
+    if is_open(acl) { 0 } else { text_bytes(acl) }
 }
 
 #[cfg(test)]

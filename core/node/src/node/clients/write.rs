@@ -9,7 +9,6 @@ use bytes::Bytes;
 use super::Clients;
 use super::commands::CommandOrigin;
 use super::conn::ConnState;
-use super::heirs::Heir;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
 use crate::config::SHORT_REQUEST_BYTES;
@@ -71,23 +70,29 @@ impl Clients {
             return;
         };
         // On ZooKeeper's protocol, the client always names the ACL.
-        let (is_native, after, tree) = (
-            !client.is_zookeeper,
-            client.acl_changed_by,
-            replica.machine.tree(),
-        );
-        let inherits = is_native && request.inherits();
-        let is_heir = inherits && !client.can_inherit_now(&request, tree);
-        let is_locked_out = inherits && !is_heir && request.inherit(&client.ids, replica);
-        let may_change_acl = is_native && request.may_change_acl(tree);
-        let (number, command) = match self.accept_write(conn, attachment, tag, &request, replica) {
+        let (is_native, after) = (!client.is_zookeeper, client.acl_changed_by);
+        let has_inherited_acl = is_native && request.inherits();
+        let (inherits, is_heir, may_change_acl) = if replica.machine.has_conditions() {
+            (is_native && request.leave_acls_to_log(), false, false)
+        } else {
+            let tree = replica.machine.tree();
+            (
+                false,
+                has_inherited_acl,
+                is_native && request.may_change_acl(tree),
+            )
+        };
+        let accepted = self.accept_write(conn, attachment, tag, (&request, inherits), replica);
+        let (number, command) = match accepted {
             Ok(write) => write,
             Err(error) => return self.refuse(conn, tag, request.once(), error, replica),
         };
-        if (is_locked_out || may_change_acl)
+        if (has_inherited_acl || may_change_acl)
             && let Some(client) = self.conns.get_mut(&conn)
         {
-            client.locked_out.extend(is_locked_out.then_some(number));
+            client
+                .inheriting
+                .extend(has_inherited_acl.then_some(number));
             client.acl_changed_by = if may_change_acl { number } else { after };
         }
         if is_heir {
@@ -121,7 +126,8 @@ impl Clients {
         unknown.retain(|(id, _)| request.met.iter().all(|(met, _)| met != id));
         unknown.truncate(NEW_MEMBERS);
         let request = WriteRequest::Reconfig(request);
-        let (number, command) = match self.accept_write(conn, attachment, tag, &request, replica) {
+        let accepted = self.accept_write(conn, attachment, tag, (&request, false), replica);
+        let (number, command) = match accepted {
             Ok(write) => write,
             Err(error) => return self.refuse(conn, tag, None, error, replica),
         };
@@ -193,12 +199,12 @@ impl Clients {
         if !self.held.holds(conn) {
             return;
         }
-        let (Some(client), passed) = (self.conns.get_mut(&conn), self.confirmations.passed())
-        else {
+        let (Some(client), passed) = (self.conns.get(&conn), self.confirmations.passed()) else {
             return;
         };
-        let mut inherit = |heir: &mut Heir, number| heir.command((client, number), passed, replica);
-        while let Some((number, command)) = self.held.release(conn, &mut inherit) {
+        while let Some((number, command)) = self.held.release(conn, |heir, number| {
+            heir.command((client, number), (passed, self.commands.bytes()), replica)
+        }) {
             self.has_released = true;
             let origin = CommandOrigin::Write { conn, number };
             self.commands.push(origin, command);
@@ -212,14 +218,16 @@ impl Clients {
         conn: ConnId,
         (session, epoch): (SessionId, Index),
         tag: u64,
-        request: &WriteRequest,
+        (request, inherits): (&WriteRequest, bool),
         replica: &Replica,
     ) -> Result<(u64, Bytes), Failure> {
+        request.check_encoding(inherits)?;
         self.check_write(conn, session, request, replica)?;
         let pending = self.pending_bytes();
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
         let number = client.numbered + 1;
-        let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
+        let id = (session, epoch, number);
+        let command = request.encode(id, &client.ids, inherits, &mut self.room);
         check_command(request, &command, &client.ids, pending, replica)?;
         client.numbered = number;
         client.replies.push(tag, PendingReply::Write(number));
@@ -234,9 +242,6 @@ impl Clients {
         request: &WriteRequest,
         replica: &Replica,
     ) -> Result<(), Failure> {
-        if !request.is_supported_at(replica.machine.features()) {
-            return Err(Error::Unimplemented.into());
-        }
         if self.only_deletes && request.stores_data() {
             return Err(RefusalCause::DiskFull.into());
         }
@@ -250,7 +255,7 @@ impl Clients {
         if let Some(reserve) = self.tree_limit.reserve(replica) {
             let growth = request.growth(replica.machine.tree());
             let unanswered = |id| match id {
-                SessionId(0) => Some(self.attaching.len()),
+                SessionId(0) => Some(self.sessionless.len()),
                 _ => Some(self.conns.get(self.serving.get(&id)?)?.replies.len()),
             };
             if !reserve.admits(growth, session, unanswered, replica) {
@@ -319,10 +324,9 @@ impl Clients {
         let closed = matches!(result, Ok(Response::Closed));
         let zxid = replica.zxid();
         client.applied = number;
-        let is_locked_out = client.locked_out.contains(&number);
-        client.locked_out.retain(|later| *later > number);
+        let inherited = client.inheriting.pop_front_if(|first| *first == number);
         let cause = match result {
-            Err(Error::InvalidAcl) if is_locked_out => Some(RefusalCause::InheritedAcl),
+            Err(Error::InvalidAcl) if inherited.is_some() => Some(RefusalCause::InheritedAcl),
             Err(error) => RefusalCause::of_machine(error),
             Ok(_) => None,
         };

@@ -1,6 +1,9 @@
 //! Removes expired znodes: containers that lost their last child, and znodes whose time to live is
 //! over. The leader looks through them a slice at a time, and proposes to remove the expired ones.
 
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
 use crate::base::id::Index;
 use crate::base::time::{Span, Time};
 use crate::config::{Flaw, NodeConfig};
@@ -15,6 +18,9 @@ const PAUSE: Span = Span::from_ms(10);
 /// The least time between two rounds for znodes with a time to live.
 const TTL_PAUSE: Span = Span::from_ms(500);
 
+/// How many interruptions are remembered.
+const INTERRUPTIONS: usize = 64;
+
 /// The leader's progress in looking for expired znodes, and when it continues.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Cleaning {
@@ -22,8 +28,12 @@ pub(in crate::node) struct Cleaning {
     due: Time,
     /// When a round is to include the containers again.
     containers_due: Time,
-    /// When this leader's election ended an outage, if it did.
+    /// When writes last resumed, after an outage or after they were refused.
     outage_end: Option<Time>,
+    /// Since when the cluster has refused renewals.
+    refused_since: Option<Time>,
+    /// The latest times in which no TTL could be renewed, each with its end and its length.
+    interruptions: VecDeque<(Time, Span)>,
     round: Option<Round>,
 }
 
@@ -62,6 +72,8 @@ impl Cleaning {
             due: now,
             containers_due: now + Span(interval - now.0 % interval),
             outage_end: None,
+            refused_since: None,
+            interruptions: VecDeque::new(),
             round: None,
         }
     }
@@ -69,9 +81,32 @@ impl Cleaning {
     /// Forgets the entry of an earlier term. The timer and the round continue, or else frequent
     /// elections would postpone the cleaning for good.
     pub(in crate::node) fn restart(&mut self, replica: &Replica) {
-        self.outage_end = replica.is_ending_outage().then_some(replica.now);
+        if replica.is_ending_outage() {
+            self.outage_end = Some(replica.now);
+        }
         if let Some(round) = &mut self.round {
             round.proposed = None;
+        }
+    }
+
+    /// Stops the TTLs while the cluster refuses renewals. Every member calls this, because it may
+    /// lead afterwards.
+    pub(in crate::node) fn follow_renewals(&mut self, is_renewable: bool, now: Time) {
+        if !is_renewable {
+            self.refused_since.get_or_insert(now);
+        } else if let Some(since) = self.refused_since.take() {
+            self.outage_end = Some(now);
+            self.note_pause(now.since(since), now);
+        }
+    }
+
+    /// Extends the TTLs by a time that has just ended.
+    pub(in crate::node) fn note_pause(&mut self, length: Span, now: Time) {
+        if self.refused_since.is_none() {
+            if self.interruptions.len() == INTERRUPTIONS {
+                self.interruptions.pop_front();
+            }
+            self.interruptions.push_back((now, length));
         }
     }
 
@@ -87,7 +122,9 @@ impl Cleaning {
         }
         let mut due = self.due;
         if self.round.is_none() {
-            let ttl_end = machine.first_ttl_end_ms().map_or(Time::NEVER, |ms| {
+            let ttl_end = machine.first_ttl_end_ms();
+            let ttl_end = ttl_end.filter(|_| self.refused_since.is_none());
+            let ttl_end = ttl_end.map_or(Time::NEVER, |ms| {
                 replica.now + Time(ms.saturating_mul(1_000)).since(date(replica))
             });
             due = due.max(ttl_end.min(self.containers_due));
@@ -122,9 +159,16 @@ impl Cleaning {
         // After an outage, a znode gets its full TTL again, up to the check interval.
         let served = self.outage_end.map(|end| replica.now.since(end));
         let served = served.filter(|served| *served < replica.config.container_check);
+        let served = self.refused_since.map(|_| Span(0)).or(served);
+        let now_ms = date(replica).as_ms();
+        let interruptions = Vec::from_iter(self.interruptions.iter().map(|(end, length)| {
+            let end_ms = now_ms.saturating_sub(replica.now.since(*end).as_ms());
+            end_ms.saturating_sub(length.as_ms())..end_ms
+        }));
         let search = Search {
-            now_ms: date(replica).as_ms(),
+            now_ms,
             spared_ttl_ms: served.map_or(u64::MAX, |served| served.as_ms()),
+            interruptions: &interruptions,
             has_containers,
         };
         let Slice { znodes, seen, next } = replica.machine.expired_within(from, limits, search);
@@ -165,11 +209,12 @@ fn date(replica: &Replica) -> Time {
 
 #[cfg(test)]
 mod tests {
-    use alloc::format;
     use alloc::vec::Vec;
+    use alloc::{format, vec};
 
     use super::*;
     use crate::base::id::ConnId;
+    use crate::base::map::Key;
     use crate::node::tests::{Alone, op, read, write};
     use crate::node::{NodeInput, NodeOutput};
     use crate::request::{ReadKind, Request};
@@ -218,6 +263,53 @@ mod tests {
             expirables(&alone)
         });
         assert_eq!(left, [2, 1, 1, 0]);
+    }
+
+    /// A TTL of 5 s has 3 s left when `interrupt` takes 20 s.
+    fn check_ttl_stops(interrupt: impl FnOnce(&mut Alone)) {
+        let mut alone = Alone::new();
+        let (conn, ..) = alone.open();
+        alone.ask(conn, write("create -t 5000 /t")).unwrap();
+        alone.pass(2_000);
+        interrupt(&mut alone);
+        let left = [2_500, 3_500].map(|ms| {
+            alone.pass(ms);
+            expirables(&alone)
+        });
+        assert_eq!(left, [1, 0]);
+    }
+
+    #[test]
+    fn a_ttl_stops_while_full_disks_refuse_writes() {
+        check_ttl_stops(|alone| {
+            alone.step(vec![NodeInput::Room { is_left: false }]);
+            alone.pass(20_000);
+            alone.step(vec![NodeInput::Room { is_left: true }]);
+        });
+    }
+
+    #[test]
+    fn a_ttl_stops_during_a_pause() {
+        check_ttl_stops(|alone| {
+            alone.now += Span::from_ms(20_000);
+            alone.step(Vec::new());
+        });
+    }
+
+    #[test]
+    fn containers_with_children_do_not_delay_the_cleaning() {
+        let mut alone = Alone::with(|config| config.container_check = Span::from_ms(1_000));
+        let (conn, ..) = alone.open();
+        let lines =
+            (0..5_000).flat_map(|name| [format!("create -c /{name}"), format!("create /{name}/a")]);
+        alone
+            .ask(conn, Request::Multi(lines.map(|line| op(&line)).collect()))
+            .unwrap();
+        let tree = alone.node().view().machine().tree();
+        assert_eq!(tree.expirables(Key::least(0)).count(), 0);
+        alone.ask(conn, write("delete /999/a")).unwrap();
+        alone.pass(1_010);
+        assert_eq!(expirables(&alone), 4_999);
     }
 
     /// A leader with twenty slices of expired znodes, at the time of its first check.

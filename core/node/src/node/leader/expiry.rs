@@ -2,6 +2,7 @@
 //! after a majority has confirmed that this node still leads. Time in which the leader's process
 //! was paused does not count against sessions, because it could hear no keepalives.
 
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::base::id::{Index, SessionId};
@@ -24,7 +25,7 @@ const EPHEMERALS: usize = 64;
 #[derive(Clone, Default)]
 pub(in crate::node) struct Expiry {
     /// Overdue sessions, and the round that must confirm the leadership first.
-    confirming: Option<(u64, Vec<SessionId>)>,
+    confirming: Option<(u64, VecDeque<SessionId>)>,
 }
 
 impl Expiry {
@@ -37,19 +38,17 @@ impl Expiry {
     /// expiry is proposed. Returns the command if it is to be applied without the log, which only a
     /// planted bug does.
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<LogCommand> {
-        if let Some((round, sessions)) = &self.confirming {
+        if let Some((round, sessions)) = &mut self.confirming {
             if replica.raft.confirmed_round() < *round {
                 return None;
             }
-            // A session may have been touched while the round was in progress.
-            let mut sessions = overdue(sessions, replica);
-            let later = sessions.split_off(first_batch(&sessions, replica));
+            let (batch, seen) = first_batch(sessions, replica);
             // A leader that is busy tries again at the next step.
-            if sessions.is_empty() || replica.propose(&replica.expire(&sessions)) {
-                let later: Vec<SessionId> = later.into_iter().map(|(id, _)| id).collect();
-                self.confirming = (!later.is_empty()).then_some((*round, later));
+            if batch.is_empty() || replica.propose(&replica.expire(&batch)) {
+                sessions.drain(..seen);
+                self.confirming.take_if(|(_, later)| later.is_empty());
                 // No keepalive can save these sessions now, so none may be confirmed.
-                for (session, _) in sessions {
+                for (session, _) in batch {
                     replica.deadlines.remove(session);
                 }
             }
@@ -62,7 +61,7 @@ impl Expiry {
         if due.is_empty() {
             return None;
         }
-        let sessions = overdue(&due, replica);
+        let sessions = Vec::from_iter(due.iter().filter_map(|id| overdue(*id, replica)));
         for (session, _) in &sessions {
             replica.note(Note::SessionExpiring { session: *session });
         }
@@ -70,7 +69,7 @@ impl Expiry {
         if replica.config.has_planted_bug(Flaw::ExpiresBesideTheLog) {
             return Some(replica.expire(&sessions));
         }
-        self.confirming = Some((replica.raft.begin_round(replica.now), due));
+        self.confirming = Some((replica.raft.begin_round(replica.now), due.into()));
         None
     }
 
@@ -86,26 +85,32 @@ impl Expiry {
     }
 }
 
-/// How many of these sessions one entry ends. A single one is never split.
-fn first_batch(sessions: &[(SessionId, Index)], replica: &Replica) -> usize {
+/// The sessions that the next entry ends, and how many of these it has looked at. A single session
+/// is never split.
+fn first_batch(
+    sessions: &VecDeque<SessionId>,
+    replica: &Replica,
+) -> (Vec<(SessionId, Index)>, usize) {
     let most = (replica.own_bytes() / SESSION_BYTES).max(1);
-    let mut ephemerals = 0;
-    let batch = sessions.iter().take(most).take_while(|(session, _)| {
-        let has_room = ephemerals < EPHEMERALS;
-        ephemerals += replica.machine.tree().ephemeral_count_of(*session);
-        has_room
-    });
-    batch.count()
+    let (mut batch, mut ephemerals) = (Vec::new(), 0);
+    for (seen, &id) in sessions.iter().enumerate() {
+        if batch.len() >= most || ephemerals >= EPHEMERALS {
+            return (batch, seen);
+        }
+        // It may have been touched while the round was in progress.
+        if let Some(session) = overdue(id, replica) {
+            ephemerals += replica.machine.tree().ephemeral_count_of(id);
+            batch.push(session);
+        }
+    }
+    (batch, sessions.len())
 }
 
-/// Those of the sessions that are overdue, with their epochs.
-fn overdue(sessions: &[SessionId], replica: &Replica) -> Vec<(SessionId, Index)> {
-    let with_epoch = |&id: &SessionId| {
-        let epoch = replica.machine.session(id)?.epoch;
-        let is_overdue = replica.deadlines.is_overdue(replica.now, id);
-        is_overdue.then_some((id, epoch))
-    };
-    sessions.iter().filter_map(with_epoch).collect()
+/// A session with its epoch, if it is overdue.
+fn overdue(id: SessionId, replica: &Replica) -> Option<(SessionId, Index)> {
+    let epoch = replica.machine.session(id)?.epoch;
+    let is_overdue = replica.deadlines.is_overdue(replica.now, id);
+    is_overdue.then_some((id, epoch))
 }
 
 /// Gives all sessions more time after a stall of this node.

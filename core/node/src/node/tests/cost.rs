@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::request::{Subject, WatchMode};
+use crate::service::quota::{Limits, lookup};
 
 #[test]
 fn auth_entries_are_measured_as_they_would_be_stored() {
@@ -28,6 +29,29 @@ fn auth_entries_are_measured_as_they_would_be_stored() {
     }
     assert_eq!(alone.zxid(), before);
     alone.ask(conn, Request::Write(set_acl(100))).unwrap();
+}
+
+#[test]
+fn no_quota_makes_an_ordinary_transaction_too_much_work() {
+    for (subtree, parent) in [("/elsewhere", "/a"), ("/a", "/a"), ("/a/b/c/d", "/a/b/c/d")] {
+        let mut alone = Alone::new();
+        let (conn, ..) = alone.open();
+        let limits = Limits {
+            soft: (Some(5), None),
+            ..Limits::default()
+        };
+        let (parents, ops) = lookup::change(subtree, None, &limits);
+        let paths = ["/elsewhere", "/a", "/a/b", "/a/b/c", "/a/b/c/d"].map(String::from);
+        let creates = paths
+            .iter()
+            .chain(&parents)
+            .map(|path| op(&format!("create {path}")));
+        let children = (0..18_000).map(|number| op(&format!("create {parent}/{number}")));
+        for ops in [creates.chain(ops).collect(), children.collect()] {
+            let result = TestCluster::ask(&mut alone, 0, conn, Request::Multi(ops));
+            result.and_then(Response::into_last).unwrap();
+        }
+    }
 }
 
 #[test]
@@ -186,12 +210,22 @@ fn a_long_replay_is_spread_over_steps() {
 
 #[test]
 fn a_write_beyond_the_cost_limit_is_refused_unless_requests_may_be_longer() {
-    let checks = || Request::Multi(vec![op("check / -1"); 16_001]);
+    // Each entry of these ACLs is short, and counts a half.
+    let acl = vec![
+        Acl {
+            perms: Acl::ALL,
+            scheme: "sasl".into(),
+            id: "a".into()
+        };
+        200
+    ];
+    let (path, version) = ("/missing".into(), -1);
+    let changes = Request::Multi(vec![Op::SetAcl { path, acl, version }; 170]);
     for (request_bytes, is_refused) in [(0xF_FFFF, true), (2 << 20, false)] {
         let mut alone = Alone::with(|config| config.request_bytes = request_bytes);
         let (conn, ..) = alone.open();
         assert_eq!(
-            alone.ask(conn, checks()) == Err(Error::QuotaExceeded),
+            alone.ask(conn, changes.clone()) == Err(Error::QuotaExceeded),
             is_refused
         );
     }

@@ -4,7 +4,9 @@
 //! `FinalRequestProcessor` and `NIOServerCnxn`. Those of the extensions come from the manual.
 
 use super::*;
-use crate::request::{Batch, Change, List, NodeRequest, Once, Op, Query, Subject, WatchMode};
+use crate::request::{
+    Batch, Change, Condition, List, NodeRequest, Once, Op, Query, Subject, WatchMode,
+};
 use crate::service::acl;
 
 /// The permissions that a znode is given in turn.
@@ -33,10 +35,24 @@ fn error_of(result: Result<Response, Error>) -> Option<Error> {
     }
 }
 
+#[track_caller]
+fn check_with(needs: Needs, is_allowed: impl FnMut(&mut Alone, ConnId, ConnId) -> bool) {
+    let suffices = |(needs, has): (&str, &str)| {
+        needs == ANY || has.chars().any(|letter| needs.contains(letter))
+    };
+    check_where(
+        |granted| needs.into_iter().zip(granted).all(suffices),
+        is_allowed,
+    );
+}
+
 /// Tries all 36 pairs of permissions on a new tree each. `is_allowed` gets a client without any
 /// login, and one that is the superuser.
 #[track_caller]
-fn check_with(needs: Needs, mut is_allowed: impl FnMut(&mut Alone, ConnId, ConnId) -> bool) {
+fn check_where(
+    suffices: impl Fn([&str; 2]) -> bool,
+    mut is_allowed: impl FnMut(&mut Alone, ConnId, ConnId) -> bool,
+) {
     let mut alone = Alone::with(|config| config.super_digest = Some(digest_id("super:secret")));
     let [client, superuser] = [(); 2].map(|()| alone.open().0);
     let (scheme, proof) = ("digest".into(), "super:secret".into());
@@ -54,12 +70,8 @@ fn check_with(needs: Needs, mut is_allowed: impl FnMut(&mut Alone, ConnId, ConnI
         let reset = NodeRequest::from(Request::Multi(reset));
         assert!(succeeds(&mut alone, superuser, reset));
         alone.heard.clear();
-        let suffices = |(needs, has): (&str, &str)| {
-            needs == ANY || has.chars().any(|letter| needs.contains(letter))
-        };
-        let expected = needs.into_iter().zip(granted).all(suffices);
         let allowed = is_allowed(&mut alone, client, superuser);
-        assert_eq!(allowed, expected, "with {granted:?}");
+        assert_eq!(allowed, suffices(granted), "with {granted:?}");
     }
 }
 
@@ -153,35 +165,100 @@ fn of_reads_between_steps() {
     });
 }
 
+/// The ways in which a change becomes an event.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Delivery {
+    AtOnce,
+    /// After thousands of other changes, so that it is made as the connection drains.
+    InBurst,
+    Replayed,
+}
+
+/// Whether the client hears of a change.
+fn hears(
+    alone: &mut Alone,
+    (client, superuser): (ConnId, ConnId),
+    (change, event): (&str, &str),
+    delivery: Delivery,
+) -> bool {
+    let since = Some(alone.zxid());
+    let watch = |alone: &mut Alone| {
+        for mode in [WatchMode::Persistent, WatchMode::Recursive] {
+            let path = "/p".into();
+            alone
+                .ask(client, Request::AddWatch { path, mode, since })
+                .unwrap();
+        }
+    };
+    watch(alone);
+    let others = if delivery == Delivery::InBurst {
+        1_500
+    } else {
+        0
+    };
+    let mut ops = vec![op("set /p x"); others];
+    ops.push(op(change));
+    assert!(succeeds(alone, superuser, Request::Multi(ops).into()));
+    if delivery == Delivery::Replayed {
+        alone.heard.clear();
+        watch(alone);
+    }
+    alone.pass(10);
+    alone.events().contains(&event.into())
+}
+
 /// Anyone may add a persistent watch, but each event needs the permission on its own path.
 #[test]
 fn of_events() {
     for (change, event, needs) in [
         ("set /p/z x", "1 NodeDataChanged /p/z", [ANY, "r"]),
-        ("delete /p/z", "1 NodeDeleted /p/z", [ANY, "r"]),
         ("delete /p/z", "1 NodeChildrenChanged /p", ["r", ANY]),
         ("create /p/z/new", "1 NodeCreated /p/z/new", [ANY, ANY]),
     ] {
-        for is_replayed in [false, true] {
+        for delivery in [Delivery::AtOnce, Delivery::InBurst, Delivery::Replayed] {
             check_with(needs, |alone, client, superuser| {
-                let since = Some(alone.zxid());
-                let watch = |alone: &mut Alone| {
-                    for mode in [WatchMode::Persistent, WatchMode::Recursive] {
-                        let path = "/p".into();
-                        let add = Request::AddWatch { path, mode, since };
-                        alone.ask(client, add).unwrap();
-                    }
-                };
-                watch(alone);
-                alone.ask(superuser, write(change)).unwrap();
-                if is_replayed {
-                    alone.heard.clear();
-                    watch(alone);
-                }
-                alone.events().contains(&event.into())
+                hears(alone, (client, superuser), (change, event), delivery)
             });
         }
     }
+}
+
+/// Our own protocols also report it to those who may list the parent.
+#[test]
+fn of_the_event_of_a_deletion() {
+    let deletion = ("delete /p/z", "1 NodeDeleted /p/z");
+    for delivery in [Delivery::AtOnce, Delivery::InBurst, Delivery::Replayed] {
+        check_where(
+            |granted| granted.contains(&"r"),
+            |alone, client, superuser| hears(alone, (client, superuser), deletion, delivery),
+        );
+    }
+    for delivery in [Delivery::AtOnce, Delivery::InBurst] {
+        check_with([ANY, "r"], |alone, client, superuser| {
+            alone.step(vec![NodeInput::ZooKeeperClient(client)]);
+            hears(alone, (client, superuser), deletion, delivery)
+        });
+    }
+}
+
+#[test]
+fn of_conditions() {
+    check_write(
+        Op::require("/p/z", Condition::MayDeleteChildren),
+        [ANY, "d"],
+    );
+    // Either shows the Stat.
+    check_where(
+        |granted| granted.contains(&"r"),
+        |alone, client, _| {
+            let czxid = Condition::Czxid(alone.zxid());
+            succeeds(
+                alone,
+                client,
+                Request::Multi(vec![Op::require("/p/z", czxid)]).into(),
+            )
+        },
+    );
 }
 
 #[test]

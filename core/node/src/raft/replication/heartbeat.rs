@@ -23,6 +23,11 @@ impl Raft {
         }
     }
 
+    /// The last round that this node has sent.
+    pub(crate) const fn round(&self) -> u64 {
+        self.round
+    }
+
     /// The highest round that a quorum has answered in this leadership; 0 if there is none.
     #[must_use]
     pub fn confirmed_round(&self) -> u64 {

@@ -3,6 +3,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use super::Machine;
 use crate::base::map::Key;
@@ -31,10 +32,12 @@ impl Cursor {
 
 /// What a walk looks for.
 #[derive(Clone, Copy)]
-pub(crate) struct Search {
+pub(crate) struct Search<'a> {
     pub(crate) now_ms: u64,
     /// Znodes with at least this time to live stay, because their owners could not renew them.
     pub(crate) spared_ttl_ms: u64,
+    /// The milliseconds in which no time to live has run.
+    pub(crate) interruptions: &'a [Range<u64>],
     pub(crate) has_containers: bool,
 }
 
@@ -49,7 +52,7 @@ pub(crate) struct Slice {
 }
 
 impl Machine {
-    /// Looks at up to `many` containers and znodes with a time to live. Returns the expired ones,
+    /// Looks at up to `many` childless containers and znodes with a TTL. Returns the expired ones,
     /// and the position at which to continue; `None` after the last znode.
     #[must_use]
     pub fn expired_znodes(
@@ -61,6 +64,7 @@ impl Machine {
         let search = Search {
             now_ms,
             spared_ttl_ms: u64::MAX,
+            interruptions: &[],
             has_containers: true,
         };
         let slice = self.expired_within(from, (many, usize::MAX), search);
@@ -79,7 +83,7 @@ impl Machine {
         &self,
         from: Option<Cursor>,
         (many, limit_bytes): (usize, usize),
-        search: Search,
+        search: Search<'_>,
     ) -> Slice {
         let start = || from.as_ref().map_or(Key::least(0), Cursor::key);
         let overdue = self
@@ -123,19 +127,22 @@ impl Machine {
     }
 }
 
-fn if_expired(znode: Znode<'_>, search: Search) -> Option<ExpiredZnode> {
+fn if_expired(znode: Znode<'_>, search: Search<'_>) -> Option<ExpiredZnode> {
     let (facts, _) = znode.open();
     let over = match facts.lifetime() {
-        Lifetime::Container => facts.counter != 0,
         Lifetime::Ttl(ms) => {
-            ms < search
+            let since_write =
+                |time: &Range<u64>| time.end.saturating_sub(time.start.max(facts.mtime_ms));
+            let stopped: u64 = search.interruptions.iter().map(since_write).sum();
+            let age = search
                 .now_ms
                 .saturating_sub(facts.mtime_ms)
-                .min(search.spared_ttl_ms)
+                .saturating_sub(stopped);
+            ms < age.min(search.spared_ttl_ms)
         }
-        Lifetime::Persistent | Lifetime::Ephemeral(_) => false,
+        _ => true,
     };
-    (over && facts.num_children == 0).then(|| ExpiredZnode {
+    (over && facts.may_expire()).then(|| ExpiredZnode {
         path: znode.to_path(),
         czxid: facts.czxid,
         mzxid: facts.mzxid,

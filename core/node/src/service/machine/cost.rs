@@ -3,6 +3,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
@@ -10,7 +11,7 @@ use super::Machine;
 use super::transaction::MAX_REMOVED;
 use crate::base::id::SessionId;
 use crate::request::{
-    Batch, List, NodeRequest, Op, Query, Read, ReadKind, Request, Response, Subject,
+    Acl, Batch, List, NodeRequest, Op, Query, Read, ReadKind, Request, Response, Subject,
 };
 use crate::service::acl::{self, ENTRIES_PER_COST};
 use crate::service::command::{LogCommand, WriteRequest};
@@ -22,6 +23,9 @@ const BYTES_PER_COST: u64 = 16 << 10;
 /// A path is copied, checked, compared and hashed several times.
 const PATH_BYTES_PER_COST: usize = 256;
 const LONG_PATH_BYTES: usize = 4 << 10;
+/// An operation that costs this much at most is ordinary. That covers a path of 1 KiB below a quota
+/// that is 16 levels deep, with an ACL of 16 entries.
+const ORDINARY: u64 = 68;
 /// Reads that cost this much, not counting their replies, are left to another thread.
 const COSTLY: u64 = 32;
 /// So is a multi-read with this many parts.
@@ -32,20 +36,39 @@ const SAMPLE: usize = 1_000;
 const FEW: usize = 8;
 
 impl Machine {
-    /// The work of a command, where 1 stands for changing a znode in a tree without quotas.
+    /// The work of a command, where 1 stands for changing a znode without a quota.
     pub(crate) fn cost(&self, command: &LogCommand) -> u64 {
-        self.touched_znodes(command).max(1) * self.cost_per_znode()
+        match command.operations() {
+            [] => self.touched_znodes(command).max(1) * self.most_cost_per_znode(),
+            ops => {
+                let removed: u64 = ops.iter().map(|op| self.cost_of_removal(op)).sum();
+                let most = 2 * u64::from(MAX_REMOVED) * self.most_cost_per_znode();
+                self.cost_of_ops(&Vec::from_iter(ops.iter().map(ZnodeOp::from))) + removed.min(most)
+            }
+        }
     }
 
     /// Like [`Self::cost`], for a write of these operations.
     pub(crate) fn cost_of_ops(&self, ops: &[ZnodeOp<'_>]) -> u64 {
         let touched = self.with_parents(ops.len(), ops.iter().filter_map(ZnodeOp::child));
-        touched.max(1) * self.cost_per_znode()
-            + ops.iter().map(ZnodeOp::acl_entries).sum::<usize>() as u64 / 2
+        let extra =
+            |op: &ZnodeOp<'_>| self.cost_per_znode(op.path()) - 1 + op.acl_entries() as u64 / 2;
+        touched.max(1) + ops.iter().map(extra).sum::<u64>()
     }
 
-    /// With quotas, each change also searches its ancestors for one, and updates the usage.
-    pub(crate) const fn cost_per_znode(&self) -> u64 {
+    /// A change searches the ancestors that `/zookeeper/quota` repeats. Below a quota, it also
+    /// updates the usage.
+    fn cost_per_znode(&self, path: &str) -> u64 {
+        if !self.tree.has_quotas() {
+            return 1;
+        }
+        let prefix = self.tree.quota_prefix(path);
+        let has_quota = self.tree.nearest_quota(prefix).is_some();
+        (if has_quota { 4 } else { 1 }) + path::depth(prefix) as u64 / 2
+    }
+
+    /// The most that [`Self::cost_per_znode`] can be. It paces work, but refuses none elsewhere.
+    pub(crate) const fn most_cost_per_znode(&self) -> u64 {
         if self.tree.has_quotas() {
             4 + self.tree.extremes.quota_depth as u64 / 2
         } else {
@@ -53,14 +76,16 @@ impl Machine {
         }
     }
 
-    /// The work that a client's write asks for. The data that it replaces or deletes does not
-    /// count, because refusing that would keep a tree from shrinking.
+    /// The unusual work that a client's write asks for. Ordinary operations do not count, because
+    /// ZooKeeper accepts as many as fit into a request. Nor does the data that it replaces or
+    /// deletes, because refusing that would keep a tree from shrinking.
     pub(crate) fn cost_of_write(&self, ops: &[Op]) -> u64 {
-        let cost = |op| cost_of_path(Op::path(op)) + self.cost_of_removal(op);
-        let znodes: u64 = ops.iter().map(cost).sum();
-        znodes * self.cost_per_znode()
-            + ops.iter().map(cost_of_named_acl).sum::<u64>()
-            + self.cost_of_acls(ops.iter().map(Op::path))
+        let unusual = |op: &Op| {
+            let path = op.path();
+            let own = cost_of_path(path) * self.cost_per_znode(path) + cost_of_named_acl(op);
+            self.cost_of_removal(op) + if own > ORDINARY { own } else { 0 }
+        };
+        ops.iter().map(unusual).sum::<u64>() + self.cost_of_acls(ops)
     }
 
     /// The work of handling a request, and of finding what it reads. Replies and restored watches
@@ -170,13 +195,20 @@ impl Machine {
     }
 
     /// A transaction checks each long list once, of its znodes and of their parents.
-    fn cost_of_acls<'a>(&self, paths: impl Iterator<Item = &'a str>) -> u64 {
+    fn cost_of_acls(&self, ops: &[Op]) -> u64 {
         if !self.has_long_acls() {
             return 0;
         }
         let (mut seen, mut sum) = (BTreeSet::new(), 0);
-        for path in paths {
-            for path in [path, path::parent(path)] {
+        for op in ops {
+            let source = match op {
+                Op::Create { acl, .. } => Acl::source(acl),
+                _ => None,
+            };
+            for path in [op.path(), path::parent(op.path())]
+                .into_iter()
+                .chain(source)
+            {
                 if let Some((number, cost)) = self.long_acl(path)
                     && seen.insert(u64::from(number))
                 {
@@ -204,17 +236,22 @@ impl Machine {
             return 0;
         };
         let below = self.tree.count_below(path);
-        if below < MAX_REMOVED.min(*limit).into() {
-            2 * below * cost_of_path(path)
-        } else {
-            0
+        if below >= MAX_REMOVED.min(*limit).into() {
+            return 0;
         }
+        let may_contain_quotas = self.tree.has_quotas() && self.tree.quota_prefix(path) == path;
+        let per_znode = if may_contain_quotas {
+            self.most_cost_per_znode()
+        } else {
+            self.cost_per_znode(path)
+        };
+        2 * below * cost_of_path(path) * per_znode
     }
 
-    /// The work of all hashing so far. A change hashes the whole record, so a child costs as much
-    /// as its parent's data.
+    /// The work of all hashing and inheriting so far. A change hashes the whole record, so a child
+    /// costs as much as its parent's data.
     pub(crate) const fn hashing_cost(&self) -> u64 {
-        self.tree.hashed_bytes() / BYTES_PER_COST
+        self.tree.hashed_bytes() / BYTES_PER_COST + self.tree.inherited_entries() / 2
     }
 
     /// The work of changing `count` znodes. The parent of each of `children` is hashed twice.
@@ -237,7 +274,7 @@ impl Machine {
         count as u64 + bytes / BYTES_PER_COST
     }
 
-    /// At most how many znodes a command touches.
+    /// At most how many znodes a command without operations touches.
     fn touched_znodes(&self, command: &LogCommand) -> u64 {
         let owned = |session: SessionId| {
             self.with_parents(
@@ -266,12 +303,6 @@ impl Machine {
             LogCommand::Clean { znodes } => znodes.len() as u64,
             LogCommand::MarkSilent { sessions, .. } => sessions.len() as u64,
             LogCommand::MarkHeard { sessions } => sessions.len() as u64,
-            LogCommand::Write { .. } | LogCommand::SessionlessWrite { .. } => {
-                let ops = command.operations();
-                let removed: u64 = ops.iter().map(|op| self.cost_of_removal(op)).sum();
-                self.with_parents(ops.len(), ops.iter().filter_map(child))
-                    + removed.min(2 * u64::from(MAX_REMOVED))
-            }
             _ => 0,
         }
     }
@@ -311,13 +342,4 @@ fn cost_of_named_acl(op: &Op) -> u64 {
 
 pub(crate) const fn cost_of_path(path: &str) -> u64 {
     1 + (path.len() / PATH_BYTES_PER_COST) as u64
-}
-
-/// The path of an operation that changes its parent too.
-fn child(op: &Op) -> Option<&str> {
-    matches!(
-        op,
-        Op::Create { .. } | Op::CreateIfNotExists { .. } | Op::Delete { .. }
-    )
-    .then(|| op.path())
 }

@@ -94,18 +94,22 @@ impl Machine {
             (Some(old), Some(new)) if old.mzxid != new.mzxid => EventKind::NodeDataChanged,
             _ => return,
         };
-        let mut note = |kind, path: &str, acl| {
-            changes.push(Change {
-                kind,
-                path: path.into(),
-                acl: self.tree.acl(acl).cloned(),
-            });
-        };
-        note(kind, path, new.or(old).map_or(0, |facts| facts.acl));
+        let list = |number| self.tree.acl(number).cloned();
+        let parent = path::parent(path);
+        let parent_acl = || list(self.tree.get(parent)?.open().0.acl);
+        changes.push(Change {
+            kind,
+            path: path.into(),
+            acl: new.or(old).and_then(|facts| list(facts.acl)),
+            parent_acl: new.is_none().then(parent_acl).flatten(),
+        });
         if kind != EventKind::NodeDataChanged {
-            let parent = path::parent(path);
-            let acl = self.tree.get(parent).map_or(0, |znode| znode.open().0.acl);
-            note(EventKind::NodeChildrenChanged, parent, acl);
+            changes.push(Change {
+                kind: EventKind::NodeChildrenChanged,
+                path: parent.into(),
+                acl: parent_acl(),
+                parent_acl: None,
+            });
         }
     }
 }

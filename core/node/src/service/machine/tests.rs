@@ -99,6 +99,7 @@ impl Log {
             number,
             ids: self.ids.clone(),
             request,
+            inherits: true,
         })
     }
 
@@ -518,6 +519,7 @@ fn each_write_runs_once_and_in_order() {
             number,
             ids: Vec::new(),
             request,
+            inherits: false,
         };
         log.apply(&command) != Applied::Nothing
     };

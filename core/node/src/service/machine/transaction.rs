@@ -17,7 +17,10 @@ use bytes::Bytes;
 use crate::base::id::{Index, SessionId};
 
 use crate::config::Flaw;
-use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
+use crate::request::{
+    Acl, Condition, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat,
+    rolled_back,
+};
 use crate::service::acl::{self, Verdicts};
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
@@ -37,6 +40,8 @@ pub(super) struct Transaction<'a> {
     /// The identities of the client.
     ids: &'a [Identity],
     verdicts: RefCell<Verdicts>,
+    /// Whether a create may ask for another znode's ACL.
+    inherits: bool,
     /// The greatest number of elements in a path.
     pub(super) max_depth: u32,
     /// The steps that undo a multi. A single operation needs none: it changes nothing before it is
@@ -49,6 +54,13 @@ pub(super) struct Transaction<'a> {
     removable: u32,
     /// A reused buffer for the path of the next change.
     pub(super) spare: String,
+}
+
+/// Where the ACL of a new znode comes from.
+enum AclSource {
+    Number(u32),
+    List(Vec<Acl>),
+    Parent,
 }
 
 /// A step that undoes one change.
@@ -75,12 +87,18 @@ impl<'a> Transaction<'a> {
             session,
             ids,
             verdicts: RefCell::default(),
+            inherits: false,
             max_depth,
             journal: None,
             deferred: None,
             removable: MAX_REMOVED,
             spare: String::new(),
         }
+    }
+
+    pub(super) const fn inheriting(mut self, inherits: bool) -> Self {
+        self.inherits = inherits;
+        self
     }
 
     /// Runs one operation. A failed operation changes nothing.
@@ -113,6 +131,10 @@ impl<'a> Transaction<'a> {
             }
             ZnodeOp::Check { path, version } => {
                 self.check(path, *version)?;
+                Ok(Response::Checked)
+            }
+            ZnodeOp::Require { path, condition } => {
+                self.require(path, *condition)?;
                 Ok(Response::Checked)
             }
             ZnodeOp::CreateIfNotExists {
@@ -161,13 +183,7 @@ impl<'a> Transaction<'a> {
             let reason = *reason;
             self.roll_back();
             self.changes.truncate(changes_before);
-            let failed = results.len() - 1;
-            results.clear();
-            results.extend((0..ops.len()).map(|at| match at {
-                at if at < failed => Err(Error::Ok),
-                at if at == failed => Err(reason),
-                _ => Err(Error::RuntimeInconsistency),
-            }));
+            results = rolled_back(ops.len(), results.len() - 1, reason);
         }
         self.finish();
         results
@@ -211,10 +227,7 @@ impl<'a> Transaction<'a> {
         if !path::is_plausible(asked) {
             return Err(Error::BadArguments);
         }
-        let acl = match acl {
-            AskedAcl::Open => None,
-            AskedAcl::Other(list) => Some(acl::stored(list, self.ids)?),
-        };
+        let acl = self.acl_source(acl)?;
         let parent_path = path::parent(asked);
         let (place, mut parent) = self.find(parent_path).ok_or(Error::NoNode)?;
         self.permit(&parent, Acl::CREATE)?;
@@ -239,8 +252,13 @@ impl<'a> Transaction<'a> {
             bytes: length(data),
         };
         self.admit(&path, more)?;
-
         let parent_acl = parent.acl;
+        let acl = match acl {
+            AclSource::Number(number) => number,
+            AclSource::List(list) => self.tree.acl_number(&list),
+            AclSource::Parent => self.tree.inherited_acl(parent_acl, self.ids)?,
+        };
+
         parent.counter = parent.counter.wrapping_add(1);
         parent.num_children += 1;
         parent.pzxid = self.zxid;
@@ -252,7 +270,7 @@ impl<'a> Transaction<'a> {
             mtime_ms: self.now_ms,
             owner: lifetime.owner(),
             has_ttl_like_session: lifetime.is_ttl_like_session(),
-            acl: acl.map_or(0, |list| self.tree.acl_number(&list)),
+            acl,
             ..Facts::default()
         };
         self.set_facts(parent_path, place, parent);
@@ -263,6 +281,22 @@ impl<'a> Transaction<'a> {
         self.changed(EventKind::NodeChildrenChanged, parent_path, parent_acl);
         let stat = stat.then(|| facts.stat(data));
         Ok(Response::Created { path, stat })
+    }
+
+    fn acl_source(&self, asked: &AskedAcl<'_>) -> Result<AclSource, Error> {
+        Ok(match asked {
+            AskedAcl::Open => AclSource::Number(0),
+            AskedAcl::Inherited if self.inherits => AclSource::Parent,
+            AskedAcl::Inherited => return Err(Error::InvalidAcl),
+            AskedAcl::Other(list) => match Acl::source(list).filter(|_| self.inherits) {
+                Some(path) => {
+                    let source = self.facts(path)?;
+                    self.permit(&source, Acl::READ | Acl::ADMIN)?;
+                    AclSource::Number(source.acl)
+                }
+                None => AclSource::List(acl::stored(list, self.ids)?),
+            },
+        })
     }
 
     fn lifetime(&self, mode: CreateMode) -> Result<Lifetime, Error> {
@@ -373,6 +407,22 @@ impl<'a> Transaction<'a> {
         expect(version, facts.version)
     }
 
+    fn require(&self, path: &str, condition: Condition) -> Result<(), Error> {
+        if !path::is_valid(path) {
+            return Err(Error::BadArguments);
+        }
+        let facts = self.facts(path)?;
+        if condition == Condition::MayDeleteChildren {
+            return self.permit(&facts, Acl::DELETE);
+        }
+        // A list of the parent shows the Stat too.
+        if self.permit(&facts, Acl::READ).is_err() {
+            self.permit(&self.facts(path::parent(path))?, Acl::READ)?;
+        }
+        let holds = condition.matches(&facts.stat(None));
+        holds.then_some(()).ok_or(Error::BadVersion)
+    }
+
     /// The metadata of a znode.
     fn facts(&self, path: &str) -> Result<Facts, Error> {
         Ok(self.find(path).ok_or(Error::NoNode)?.1)
@@ -465,31 +515,19 @@ impl<'a> Transaction<'a> {
             journal.push(Undo::Put(old.record));
         }
         self.count(path, less);
-        self.changed(EventKind::NodeDeleted, path, acl);
+        self.changed(EventKind::NodeDeleted, path, acl).parent_acl =
+            self.tree.acl(parent_acl).cloned();
         self.changed(EventKind::NodeChildrenChanged, parent_path, parent_acl);
     }
 
     /// The nearest quota above a path: its limits, the usage, and the path of the znode that holds
     /// the usage.
     fn quota(&self, path: &str) -> Option<(Limits, Usage, String)> {
-        if !self.tree.has_quotas() {
-            return None;
-        }
-        // Each lookup copies the path, so deeper ancestors would take quadratic time.
-        let end = path.match_indices('/').nth(self.tree.extremes.quota_depth);
-        let mut subtree = end.map_or(path, |(end, _)| &path[..end.max(1)]);
-        loop {
-            if let Some(limits) = self.tree.get(&quota::limits_path(subtree)) {
-                let limits = Limits::parse(limits.data().unwrap_or_default());
-                let place = quota::stats_path(subtree);
-                let used = Usage::parse(self.tree.get(&place)?.data().unwrap_or_default());
-                return Some((limits, used, place));
-            }
-            if subtree == "/" {
-                return None;
-            }
-            subtree = path::parent(subtree);
-        }
+        let (subtree, limits) = self.tree.nearest_quota(path)?;
+        let limits = Limits::parse(limits.data().unwrap_or_default());
+        let place = quota::stats_path(subtree);
+        let used = Usage::parse(self.tree.get(&place)?.data().unwrap_or_default());
+        Some((limits, used, place))
     }
 
     fn admit(&self, path: &str, more: Usage) -> Result<(), Error> {
@@ -558,11 +596,16 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    fn changed(&mut self, kind: EventKind, at: &str, acl: u32) {
+    fn changed(&mut self, kind: EventKind, at: &str, acl: u32) -> &mut Change {
         let mut path = mem::take(&mut self.spare);
         path.push_str(at);
         let acl = self.tree.acl(acl).cloned();
-        self.changes.push(Change { kind, path, acl });
+        self.changes.push_mut(Change {
+            kind,
+            path,
+            acl,
+            parent_acl: None,
+        })
     }
 }
 

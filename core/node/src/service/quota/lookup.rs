@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{Limits, Usage, limits_path, of_limits, of_stats, stats_path};
-use crate::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
+use crate::base::id::Index;
+use crate::request::{Condition, CreateMode, Error, Op, Read, ReadKind, Request, Response};
 use crate::service::path;
 
 /// The maximum number of reads in one request.
@@ -19,8 +20,8 @@ pub struct Quota {
     pub subtree: String,
     /// Its limits.
     pub limits: Limits,
-    /// The version of the znode that holds them.
-    pub version: i32,
+    /// The `mzxid` of the znode that holds them.
+    pub mzxid: Index,
     /// What the subtree contains.
     pub used: Usage,
 }
@@ -88,7 +89,7 @@ impl Lookup {
                     }
                 }
                 Ok(Response::Data { data, stat }) => {
-                    self.read(&read.path, &data.unwrap_or_default(), stat.version);
+                    self.read(&read.path, &data.unwrap_or_default(), stat.mzxid);
                 }
                 Ok(_) | Err(Error::NoNode) => {}
                 Err(error) => return Err(error),
@@ -107,12 +108,12 @@ impl Lookup {
         }
     }
 
-    fn read(&mut self, place: &str, text: &[u8], version: i32) {
+    fn read(&mut self, place: &str, text: &[u8], mzxid: Index) {
         if let Some(subtree) = of_limits(place) {
             self.covering.push(Quota {
                 subtree: subtree.into(),
                 limits: Limits::parse(text),
-                version,
+                mzxid,
                 used: Usage::default(),
             });
         } else if let Some(quota) = self.covering.last_mut()
@@ -141,24 +142,19 @@ impl Lookup {
 }
 
 /// How to give a subtree these limits: the parents to create where they are missing, and then one
-/// transaction. `version` is that of its present quota, which is removed if no limit is left.
+/// transaction. `mzxid` is that of its present quota, which is removed if no limit is left.
 #[must_use]
-pub fn change(subtree: &str, version: Option<i32>, limits: &Limits) -> (Vec<String>, Vec<Op>) {
+pub fn change(subtree: &str, mzxid: Option<Index>, limits: &Limits) -> (Vec<String>, Vec<Op>) {
     let (place, text) = (limits_path(subtree), Some(limits.to_string().into()));
     let create = |path: &str, data| Op::create(path, data, CreateMode::Persistent).inheriting();
     let mut parents = Vec::new();
-    let ops = match version {
-        Some(version) if *limits == Limits::default() => vec![
-            Op::Delete {
-                path: stats_path(subtree),
-                version: -1,
-            },
-            Op::Delete {
-                path: place,
-                version,
-            },
+    let ops = match mzxid.map(|mzxid| Op::require(&place, Condition::Mzxid(mzxid))) {
+        Some(unchanged) if *limits == Limits::default() => vec![
+            unchanged,
+            Op::delete(stats_path(subtree), -1),
+            Op::delete(place, -1),
         ],
-        Some(version) => vec![Op::set_data(place, text, version)],
+        Some(unchanged) => vec![unchanged, Op::set_data(place, text, -1)],
         None => {
             let mut parent = path::parent(&place);
             while parent != path::QUOTA {
@@ -224,12 +220,12 @@ mod tests {
         let (parents, ops) = change("/a/b", None, &limits);
         assert_eq!(parents, ["/zookeeper/quota/a", "/zookeeper/quota/a/b"]);
         assert!(matches!(ops[..], [Op::Create { .. }, Op::Create { .. }]));
-        let (_, ops) = change("/a/b", Some(3), &limits);
-        assert!(matches!(ops[..], [Op::SetData { version: 3, .. }]));
-        let (_, ops) = change("/a/b", Some(3), &Limits::default());
-        assert!(matches!(
-            ops[..],
-            [Op::Delete { .. }, Op::Delete { version: 3, .. }]
-        ));
+        let unchanged = Op::require(limits_path("/a/b"), Condition::Mzxid(Index(3)));
+        let (_, ops) = change("/a/b", Some(Index(3)), &limits);
+        assert!(matches!(&ops[..], [first, Op::SetData { .. }] if *first == unchanged));
+        let (_, ops) = change("/a/b", Some(Index(3)), &Limits::default());
+        assert!(
+            matches!(&ops[..], [first, Op::Delete { .. }, Op::Delete { .. }] if *first == unchanged)
+        );
     }
 }

@@ -4,16 +4,22 @@
 //! Number 0 is `world:anyone` with all permissions, and is not stored. A list without znodes stays
 //! until `sweep`, so that a multi can be undone.
 
+use alloc::borrow::{Cow, ToOwned};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use litemap::LiteMap;
+
 use crate::base::hash;
 use crate::base::map::{Item, Key, Map};
-use crate::request::Acl;
-use crate::service::acl;
+use crate::request::{Acl, Error, Identity};
+use crate::service::acl::{self, inheritance};
 
 /// The number of the list `world:anyone` with all permissions.
 pub(crate) const OPEN: u32 = 0;
+
+/// The most parents whose inherited lists are cached.
+const CACHED_PARENTS: usize = 1_024;
 
 /// Lists by number, and numbers by list. A clone shares everything.
 #[derive(Clone)]
@@ -28,6 +34,12 @@ pub(crate) struct Acls {
     pub(super) bytes: u64,
     /// The entries of all lists that are [long](acl::is_long).
     pub(super) long_entries: u64,
+    /// A cache for the last client that has inherited: its identities, and what its znodes get
+    /// below each list. Without it, every create would copy its parent's.
+    creator: Vec<Identity>,
+    inherited: LiteMap<u32, Result<u32, Error>>,
+    /// The entries of all lists that were not in that cache.
+    pub(super) inherited_entries: u64,
 }
 
 #[derive(Clone)]
@@ -53,6 +65,9 @@ impl Acls {
             digest: 0,
             bytes: 0,
             long_entries: 0,
+            creator: Vec::new(),
+            inherited: LiteMap::new(),
+            inherited_entries: 0,
         }
     }
 
@@ -69,6 +84,27 @@ impl Acls {
         let number = self.free_number();
         self.keep(number, list, packed);
         self.idle.push(number);
+        number
+    }
+
+    /// The number of the list that this client's new znode inherits from a parent with this one.
+    pub(crate) fn inherited(&mut self, parent: u32, ids: &[Identity]) -> Result<u32, Error> {
+        let Some(list) = self.list(parent).cloned() else {
+            return Ok(OPEN);
+        };
+        if self.creator != ids || self.inherited.len() >= CACHED_PARENTS {
+            ids.clone_into(&mut self.creator);
+            self.inherited.clear();
+        }
+        if let Some(known) = self.inherited.get(&parent) {
+            return *known;
+        }
+        self.inherited_entries += (list.len() + ids.len()) as u64;
+        let number = inheritance::below(&list, ids).map(|child| match child {
+            Cow::Borrowed(_) => parent,
+            Cow::Owned(child) => self.number(&child),
+        });
+        self.inherited.insert(parent, number);
         number
     }
 
@@ -121,6 +157,8 @@ impl Acls {
             if self.by_number.get(by_number(number)).is_some_and(unused)
                 && let Some(kept) = self.by_number.remove(by_number(number))
             {
+                // Another list may get this number.
+                self.inherited.clear();
                 let packed = pack(&kept.list);
                 self.bytes -= memory(&kept.list, &packed);
                 self.long_entries -= long_entries(&kept.list);

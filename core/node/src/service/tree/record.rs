@@ -113,6 +113,16 @@ impl Facts {
         }
     }
 
+    /// Whether nothing but time keeps the znode from expiring. A container must have had a child.
+    pub(crate) fn may_expire(&self) -> bool {
+        self.num_children == 0
+            && match self.lifetime() {
+                Lifetime::Container => self.counter != 0,
+                Lifetime::Ttl(_) => true,
+                Lifetime::Persistent | Lifetime::Ephemeral(_) => false,
+            }
+    }
+
     /// The key of a znode in the tree's indexes: the millisecond in which its TTL ends, or else its
     /// owner.
     pub(crate) fn index_key(&self) -> u64 {

@@ -37,7 +37,8 @@ pub(crate) struct History {
 
 /// Some packed changes. Each holds the distance to the previous zxid, the kind, the number of its
 /// access control list in `lists` (0 for none), the length of the prefix that it shares with the
-/// previous path, the length of the rest, and the rest.
+/// previous path, the length of the rest, and the rest. A deletion ends with the number of its
+/// parent's list.
 ///
 /// Numbers are LEB128. The first change is relative to zxid 0 and an empty path.
 #[derive(Clone, Default)]
@@ -149,6 +150,11 @@ impl Piece {
             varint::put(number, &mut self.packed);
         }
         self.packed.extend_from_slice(&path.as_bytes()[shared..]);
+        if change.kind == EventKind::NodeDeleted {
+            let parent = change.parent_acl.as_ref();
+            let list = parent.map_or(0, |list| self.number(list));
+            varint::put(list, &mut self.packed);
+        }
         self.last = zxid;
         self.count += 1;
     }
@@ -175,7 +181,9 @@ impl Piece {
             kind: EventKind::NodeCreated,
             path: String::new(),
             acl: None,
+            parent_acl: None,
         };
+        let list = |number: u64| self.lists.get((number as usize).checked_sub(1)?).cloned();
         for _ in 0..self.count {
             let mut number = || packed.number().unwrap_or_default();
             zxid.0 += number();
@@ -185,12 +193,15 @@ impl Piece {
                 3 => EventKind::NodeDataChanged,
                 _ => EventKind::NodeChildrenChanged,
             };
-            let list = (number() as usize).checked_sub(1);
-            change.acl = list.and_then(|at| self.lists.get(at)).cloned();
+            change.acl = list(number());
             change.path.truncate(number() as usize);
             let more = number();
             let text = packed.bytes(more).unwrap_or_default();
             change.path += core::str::from_utf8(text).unwrap_or_default();
+            change.parent_acl = match change.kind {
+                EventKind::NodeDeleted => packed.number().and_then(list),
+                _ => None,
+            };
             if after < zxid {
                 show(zxid, &change);
             }
@@ -220,6 +231,7 @@ mod tests {
             kind,
             path: String::from(path),
             acl: None,
+            parent_acl: None,
         }
     }
 
@@ -310,8 +322,11 @@ mod tests {
         let mut history = History::new(Index(7), 1 << 30);
         let mut expected = Vec::new();
         for at in 0..2_000_usize {
+            let kind = kinds[at / 3 % kinds.len()];
+            let parent_acl = lists[at / 11 % lists.len()].clone();
             let change = Change {
-                kind: kinds[at / 3 % kinds.len()],
+                kind,
+                parent_acl: parent_acl.filter(|_| kind == NodeDeleted),
                 path: paths[at % paths.len()].into(),
                 acl: lists[at / 7 % lists.len()].clone(),
             };

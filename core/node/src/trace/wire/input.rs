@@ -83,7 +83,9 @@ impl StoredInput {
                 Self::ClientIdentified(conn, identity)
             }
             NodeInput::Client { conn, tag, request } => match request {
-                NodeRequest::Standard(request) if !request.has_extension() => {
+                NodeRequest::Standard(request)
+                    if !request.has_extension() && !request.has_condition() =>
+                {
                     Self::Client(conn, tag, request)
                 }
                 request => {

@@ -16,6 +16,11 @@ use crate::request::{
     WatchKind,
 };
 
+/// A condition that is `null` must not count as none.
+fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Decimal>, D::Error> {
+    Decimal::deserialize(deserializer).map(Some)
+}
+
 /// A request. The operation decides which other fields are allowed.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -34,6 +39,14 @@ pub(super) struct Fields {
     pub(super) data: Option<Data>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) version: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    pub(super) czxid: Option<Decimal>,
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    pub(super) mzxid: Option<Decimal>,
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "not_null")]
+    pub(super) pzxid: Option<Decimal>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) may_delete_children: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) mode: Option<Mode>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -314,6 +314,15 @@ fn refused_requests() {
     };
     check("", None, "EOF");
     check("[]", None, "");
+    let multi = |fields| {
+        alloc::format!(r#"{{"id":7,"op":"multi","ops":[{{"op":"check","path":"/a",{fields}}}]}}"#)
+    };
+    check(&multi(r#""czxid":null"#), Some(7), "null");
+    check(
+        &multi(r#""mzxid":"4","version":0"#),
+        Some(7),
+        "one condition",
+    );
     check(r#"{"op":"ping"}"#, None, "needs an id");
     check(r#"{"id":-1,"op":"ping"}"#, None, "invalid value");
     check(r#"{"id":7}"#, Some(7), "needs an op");
@@ -418,7 +427,9 @@ fn answers_and_events() {
             ServerFrame::Reply { id, reply } => encode_reply(*id, reply),
             ServerFrame::Event(event) => encode_event(event),
             ServerFrame::Bye(reason) => encode_bye(*reason),
-            ServerFrame::ReplyCache(_) => unreachable!("only binary clients get it"),
+            ServerFrame::ReplyCache(_) | ServerFrame::Level(_) => {
+                unreachable!("only binary clients get it")
+            }
         };
         assert_eq!(written, text);
         assert_eq!(decode_server(text), Ok(frame), "{text}");

@@ -283,7 +283,13 @@ fn uses_of(command: &LogCommand) -> Vec<(&str, Use)> {
         .operations()
         .iter()
         .map(|op| (op.path(), use_of(op)));
-    uses.filter(|(path, _)| path.starts_with('/')).collect()
+    let sources = command.operations().iter().filter_map(|op| match op {
+        Op::Create { acl, .. } => Some((Acl::source(acl)?, Use::Check)),
+        _ => None,
+    });
+    uses.chain(sources)
+        .filter(|(path, _)| path.starts_with('/'))
+        .collect()
 }
 
 const fn use_of(op: &Op) -> Use {
@@ -292,7 +298,9 @@ const fn use_of(op: &Op) -> Use {
         Op::Delete { .. } => Use::Delete,
         Op::RemoveRecursive { .. } => Use::DeleteSubtree,
         Op::SetData { .. } | Op::SetAcl { .. } => Use::Change,
-        Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => Use::Check,
+        Op::Check { .. } | Op::Require { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
+            Use::Check
+        }
     }
 }
 

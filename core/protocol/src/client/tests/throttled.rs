@@ -16,7 +16,7 @@ impl Bench {
         request
     }
 
-    fn outcomes(&mut self) -> Vec<Outcome> {
+    pub(super) fn outcomes(&mut self) -> Vec<Outcome> {
         let outcome = |event| match event {
             Event::Done { outcome, .. } => Some(outcome),
             _ => None,

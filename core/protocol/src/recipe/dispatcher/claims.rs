@@ -8,8 +8,9 @@ use super::listing::{Listing, PAGE};
 use super::names::receipt;
 use super::workers::Need;
 use super::{Dispatcher, Events, Step};
+use crate::base::id::Index;
 use crate::recipe::requests::{Answer, first_failure, join, read};
-use crate::request::{CreateMode, Error, List, Op, ReadKind, Request, Response};
+use crate::request::{Condition, CreateMode, Error, List, Op, ReadKind, Request, Response};
 use crate::service::path;
 
 /// Outcomes may arrive in any order, and only a success names its entry.
@@ -26,10 +27,11 @@ pub(super) struct Claims {
 
 /// The operations of a claim. Those on receipts come last.
 const CHECK: usize = 0;
-const CREATE: usize = 1;
-const MARK: usize = 2;
+const MAY_FINISH: usize = 1;
+const CREATE: usize = 3;
+const MARK: usize = 4;
 /// The first, if the claim is not marked.
-const RECEIPTS: usize = 2;
+const RECEIPTS: usize = 4;
 
 impl Dispatcher {
     /// Sends all claims but the last one, which it returns.
@@ -64,13 +66,21 @@ impl Dispatcher {
             let worker = self.workers.get_mut(*id)?;
             (worker.is_verified, worker.is_in_doubt, worker.is_orphaned) = (false, true, false);
             worker.has_receipt = !self.omits_receipts;
+            worker.token = Index(0);
             worker.rival_receipts.clear();
             let create =
                 |name, data| Op::create(join(&self.taken, name), data, CreateMode::Ephemeral);
             // Another client may have finished the entry, which also deletes its claim.
             let path = join(&self.entries, name);
             let check = Op::Check { path, version: -1 };
-            let mut ops = vec![check, create(name, Some(worker.label.clone()))];
+            // A job that cannot be finished would run again and again.
+            let may_delete = |parent| Op::require(parent, Condition::MayDeleteChildren);
+            let mut ops = vec![
+                check,
+                may_delete(&self.entries),
+                may_delete(&self.taken),
+                create(name, Some(worker.label.clone())),
+            ];
             if self.marks_claims {
                 let label = Some(worker.label.clone());
                 ops.push(Op::set_data(join(&self.taken, name), label, 0));
@@ -151,6 +161,9 @@ impl Dispatcher {
             (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.is_over_quota = true,
             (Some((CHECK, error)), Some(name)) => {
                 self.batch_refused(claims.ids, error, join(&self.entries, name), out);
+            }
+            (Some((MAY_FINISH, error)), _) => {
+                self.batch_refused(claims.ids, error, self.entries.clone(), out);
             }
             (Some((_, error)), _) => self.batch_refused(claims.ids, error, self.taken.clone(), out),
             // Another client claimed the entry first. Events arrive before these replies, so a

@@ -12,7 +12,7 @@ use super::{Dispatcher, Events, JobEvent, Step, Verdict};
 use crate::client::Outcome;
 use crate::recipe::ensure::{Ensure, Ensured};
 use crate::recipe::requests::{Answer, answer, first_failure, join};
-use crate::request::{Error, Response};
+use crate::request::{Error, Op, Response};
 use crate::service::path;
 
 type Found = Result<Response, Error>;
@@ -167,9 +167,13 @@ impl Dispatcher {
             return;
         }
         match entry {
-            Ok(Response::Data { data, .. }) if !is_gone => {
+            // It could be neither finished nor set aside.
+            Ok(Response::Data { stat, .. }) if !is_gone && stat.num_children > 0 => {
+                self.fail(&[id], Error::NotEmpty, join(&self.entries, &name), out);
+            }
+            Ok(Response::Data { data, stat }) if !is_gone => {
                 let value = data.clone().unwrap_or_default();
-                worker.job = Some(value.clone());
+                (worker.job, worker.entry_czxid) = (Some(value.clone()), stat.czxid);
                 out.emit((id, JobEvent::Taken { name, value, token }));
             }
             Err(error) if !is_gone => self.fail(&[id], *error, join(&self.entries, &name), out),
@@ -177,7 +181,7 @@ impl Dispatcher {
         }
     }
 
-    fn released(&mut self, owners: &[(u64, String)], answer: Answer<'_>, out: &mut Events) {
+    fn released(&mut self, owners: &[(u64, Op)], answer: Answer<'_>, out: &mut Events) {
         let mut ids: Vec<u64> = owners.iter().map(|(id, _)| *id).collect();
         ids.dedup();
         match answer {
@@ -189,11 +193,12 @@ impl Dispatcher {
                     }
                     return;
                 };
-                let Some((id, path)) = owners.get(index) else {
+                let Some((id, op)) = owners.get(index) else {
                     return;
                 };
+                let path = op.path();
                 if error == Error::NotEmpty {
-                    return self.fail(&[*id], error, path.clone(), out);
+                    return self.fail(&[*id], error, path.into(), out);
                 }
                 let parent = path::parent(path);
                 let is_gone = matches!(error, Error::NoNode | Error::BadVersion);
@@ -207,16 +212,18 @@ impl Dispatcher {
                 self.doubt(*id);
                 let verdict = self.workers.get(*id).and_then(|worker| worker.verdict);
                 // After an edit of the claim or the entry, the verdict is sent again.
-                if error == Error::NoNode
+                if (error == Error::NoNode || op.is_condition())
                     && verdict.is_some_and(|verdict| verdict != Verdict::GiveBack)
                 {
                     self.abandon(*id, JobEvent::Lost, out);
                 }
             }
             Answer::No(error) => {
-                // Only the last operation can be a creation, whose parent may be missing.
-                let last = owners.last().map_or("", |(_, path)| path);
-                self.batch_refused(ids, error, path::parent(last).into(), out);
+                // Limits concern the creation, if there is one.
+                let mut ops = owners.iter().map(|(_, op)| op);
+                let create = ops.find(|op| matches!(op, Op::Create { .. }));
+                let parent = create.map_or(&*self.taken, |op| path::parent(op.path()));
+                self.batch_refused(ids, error, parent.into(), out);
             }
             _ => {
                 for id in ids {

@@ -11,7 +11,8 @@ use core::mem;
 
 use bytes::Bytes;
 
-use super::names::{receipt, split};
+use super::copy;
+use super::names::receipt;
 use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::recipe::ensure::{Ensure, Ensured};
@@ -20,15 +21,18 @@ use crate::recipe::requests::{
 };
 use crate::recipe::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::request::reply_cache::most_reply_bytes;
-use crate::request::{CreateMode, Error, Op, Read, ReadKind, ReplyCache, Request, Response};
+use crate::request::{
+    Condition, CreateMode, Error, Op, Read, ReadKind, ReplyCache, Request, Response, Stat,
+};
 use crate::service::path;
 
 /// The operations that move one entry. A transaction first checks the marker, and then has these
 /// for each of its entries.
-const CREATE_ENTRY: usize = 0;
-const DELETE_ENTRY: usize = 1;
-const CREATE_CLAIM: usize = 2;
-const OPERATIONS: usize = 4;
+const REQUIRE_ENTRY: usize = 0;
+const CREATE_ENTRY: usize = 1;
+const DELETE_ENTRY: usize = 2;
+const CREATE_CLAIM: usize = 3;
+const OPERATIONS: usize = 5;
 
 /// Limits of one transaction: its entries, and its bytes.
 const BATCH: usize = 200;
@@ -144,11 +148,13 @@ impl Retry {
         for result in results.iter().take(self.names.len()) {
             match result {
                 Ok(Response::Data { data, stat }) => {
-                    let moving = self.operations(count, data.clone(), stat.version);
+                    let moving = self.operations(count, data.clone(), stat);
                     bytes += moving
                         .iter()
                         .map(|op| op.path().len() + op.data_len() + 16)
                         .sum::<usize>();
+                    // The ACL of the new entry names the old one.
+                    bytes += moving[REQUIRE_ENTRY].path().len();
                     reply_bytes += most_reply_bytes(&moving);
                     if count > 0 && (bytes > most || reply_bytes > ReplyCache::SMALL.bytes) {
                         break;
@@ -169,18 +175,13 @@ impl Retry {
         self.state = State::Moving(count);
     }
 
-    fn operations(&self, position: usize, data: Option<Bytes>, version: i32) -> [Op; OPERATIONS] {
+    fn operations(&self, position: usize, data: Option<Bytes>, stat: &Stat) -> [Op; OPERATIONS] {
         let entry = self.entry(position);
-        let name = path::name(&entry);
-        let (prefix, _) = split(name);
-        let claim = join(&self.failed_claims, name);
+        let claim = join(&self.failed_claims, path::name(&entry));
         [
-            Op::create(
-                join(&self.entries, prefix),
-                data,
-                CreateMode::PersistentSequential,
-            ),
-            Op::delete(entry, version),
+            Op::require(&entry, Condition::Mzxid(stat.mzxid)),
+            copy(&entry, &self.entries, data),
+            Op::delete(entry, stat.version),
             // No operation can assert that a znode is absent, so create it instead.
             Op::create(claim.clone(), None, CreateMode::Ephemeral),
             Op::delete(claim, -1),
@@ -202,7 +203,9 @@ impl Retry {
         let position = operation / OPERATIONS;
         let path = match (operation % OPERATIONS, error) {
             (CREATE_ENTRY, Error::NoNode) => return self.ensure(self.entries.clone(), out),
-            (DELETE_ENTRY, Error::NoNode | Error::BadVersion) => return self.proceed(out),
+            (REQUIRE_ENTRY | DELETE_ENTRY, Error::NoNode | Error::BadVersion) => {
+                return self.proceed(out);
+            }
             (CREATE_CLAIM, Error::NodeExists) => {
                 out.emit(RetryEvent::Claimed);
                 return self.skip(position, out);
@@ -214,7 +217,7 @@ impl Retry {
             }
             (CREATE_ENTRY, _) => &self.entries,
             (DELETE_ENTRY, Error::NotEmpty) => &self.entry(0),
-            (DELETE_ENTRY, _) => &self.failed_entries,
+            (REQUIRE_ENTRY | DELETE_ENTRY, _) => &self.failed_entries,
             _ => &self.failed_claims,
         };
         out.emit(RetryEvent::Failed(error, path.clone()));

@@ -21,7 +21,8 @@ pub(super) struct Worker {
     /// The zxid that created its claim, once known. It identifies a claim whose data was replaced.
     pub(super) token: Index,
     pub(super) claim_version: i32,
-    /// The version of the entry that `job` was read from.
+    /// The zxid that created the entry that `job` was read from, and its version.
+    pub(super) entry_czxid: Index,
     pub(super) entry_version: i32,
     /// Whether its claim was made with a receipt, which is not known to be gone.
     pub(super) has_receipt: bool,

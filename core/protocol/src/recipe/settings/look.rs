@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::mem::take;
 
 use bytes::Bytes;
 
@@ -32,8 +33,12 @@ pub(super) struct Look {
     names: Option<Vec<String>>,
     /// The data version of each key in the last complete reply, in the order of the keys.
     pub(super) versions: Vec<i32>,
+    /// The root's `pzxid` in that reply.
+    pub(super) pzxid: Index,
     /// Whether that reply showed a key that was created, set or deleted after the last update.
     pub(super) is_edited: bool,
+    /// Whether the next request must reflect every earlier write.
+    latest: bool,
 }
 
 /// The progress after a reply.
@@ -51,8 +56,14 @@ impl Look {
             path: path.into(),
             names: None,
             versions: Vec::new(),
+            pzxid: Index(0),
             is_edited: false,
+            latest: false,
         }
+    }
+
+    pub(super) fn demand_latest(&mut self) {
+        (self.latest, self.names) = (true, None);
     }
 
     pub(super) fn ask(&self) -> Request {
@@ -61,6 +72,7 @@ impl Look {
                 path: self.path.clone(),
                 limit: u32::MAX,
                 data: true,
+                latest: self.latest,
                 ..List::default()
             });
         };
@@ -71,7 +83,11 @@ impl Look {
     }
 
     pub(super) fn answered(&mut self, outcome: &Outcome) -> Looked {
-        match answer(outcome) {
+        let answer = answer(outcome);
+        // A session never sees an older state, so one linearizable read is enough.
+        let was_latest = matches!(answer, Answer::Yes(_) | Answer::No(_)) && take(&mut self.latest);
+        match answer {
+            Answer::No(Error::NotReadOnly) if was_latest => Looked::Ask(self.ask()),
             Answer::Yes(Response::Page { more: true, .. }) => self.ask_by_name(Vec::new()),
             Answer::Yes(Response::Page { znodes, stat, .. }) => self.found(stat, znodes),
             Answer::Yes(Response::Multi(results)) => self.found_by_name(results),
@@ -116,6 +132,7 @@ impl Look {
     fn found(&mut self, root: &Stat, keys: &[Listed]) -> Looked {
         let mut values = BTreeMap::new();
         self.versions.clear();
+        self.pzxid = root.pzxid;
         self.is_edited = root.pzxid > root.mzxid;
         for Listed { name, stat, data } in keys {
             // A page leaves out the data that the client may not read.

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::SubtreeEvent;
+use super::escapes::Escapes;
 use super::round::Round;
 use crate::client::Outcome;
 use crate::recipe::requests::{Answer, answer, first_failure, is_too_large, next_batch_bytes};
@@ -107,6 +108,7 @@ impl Editor {
         &mut self,
         id: u64,
         outcome: &Outcome,
+        escapes: &mut Escapes,
         out: &mut Out<SubtreeEvent>,
     ) -> Option<Result<(), (Error, String)>> {
         let (mut again, mut failure) = (Vec::new(), None);
@@ -117,6 +119,11 @@ impl Editor {
                     None => {
                         let bytes = paths.iter().map(|path| self.edit.bytes(path)).sum();
                         self.accepted = self.accepted.max(bytes);
+                        for (path, result) in paths.iter().zip(results) {
+                            if let Ok(Response::Stat(stat)) = result {
+                                escapes.note_set(path, stat.pzxid);
+                            }
+                        }
                         if let Outcome::Answered(reply) = outcome {
                             out.emit(SubtreeEvent::Changed(reply));
                         }

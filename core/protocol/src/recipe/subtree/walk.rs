@@ -137,7 +137,10 @@ impl Walker {
         };
         match answer(outcome) {
             Answer::Yes(Response::Page { znodes, stat, more }) => {
-                parent.stat = *stat;
+                // Only the first page's Stat precedes all children that the walk misses.
+                if self.znodes[index].1.is_empty() {
+                    parent.stat = *stat;
+                }
                 let depth = parent.depth + 1;
                 let children = if depth <= self.walk.depth {
                     &znodes[..]

@@ -9,6 +9,7 @@
 mod check;
 mod client;
 mod inheritance;
+mod late_write;
 mod members;
 mod model;
 mod requests;
@@ -34,7 +35,7 @@ use crate::sim::{Faults, Property, Sim, SimSettings};
 /// Long enough for a session to expire.
 const DURATION: Span = Span::from_ms(9_000);
 
-const CLIENTS: [(User, Library, Habit); 8] = [
+const CLIENTS: [(User, Library, Habit); 10] = [
     (User::SUPER, Library::Java, Habit::Reconnects),
     (User::ALICE, Library::Java, Habit::Reconnects),
     (User::BOB, Library::Java, Habit::Reconnects),
@@ -43,13 +44,17 @@ const CLIENTS: [(User, Library, Habit); 8] = [
     (User::ALICE, Library::Native, Habit::AcceptsReadOnly),
     (User::BOB, Library::Native, Habit::ReturnsAtExpiry),
     (User::BOB, Library::Native, Habit::Sessionless),
+    (User::ALICE, Library::Native, Habit::Sessionless),
+    (User::ANONYMOUS, Library::Native, Habit::Sessionless),
 ];
 
 pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
     let seed = seed_run.seed;
     seed_run.plan += ", then the whole API";
     let mut rng = Rng::stream(seed, 108);
-    let mut sim = Sim::launch(draw_cluster(&mut rng), seed);
+    let mut settings = draw_cluster(&mut rng);
+    settings.planted = seed_run.planted;
+    let mut sim = Sim::launch(settings, seed);
     let mut world = World {
         sim: &mut sim,
         model: Model::new(),
@@ -57,11 +62,17 @@ pub(super) fn run(seed_run: &mut SeedRun) -> Option<Failure> {
         hard_paths: &mut seed_run.hard_paths,
         newest: Index(0),
     };
-    if let Err(Complaint(property, text)) = run_clients(&mut world) {
-        sim.breach(property, text);
+    let failure = judge(&mut world, run_clients);
+    seed_run.sent.add(world.sim.sent);
+    let failure = failure.or_else(|| recover(world.sim));
+    failure.or_else(|| judge(&mut world, late_write::run))
+}
+
+fn judge(world: &mut World<'_>, phase: fn(&mut World<'_>) -> Verdict) -> Option<Failure> {
+    if let Err(Complaint(property, text)) = phase(world) {
+        world.sim.breach(property, text);
     }
-    seed_run.sent.add(sim.sent);
-    first_violation(&sim).or_else(|| recover(&mut sim))
+    first_violation(world.sim)
 }
 
 /// Three voters and a spare or two, with the faults and the snapshots of some other seed.

@@ -25,7 +25,7 @@ const WORLDS: [World; 8] = [
     World { run: |run| load::run(run, None), per_mille: 250, stream: 17, shows: needs_load },
     World { run: |run| exhaustion::run(run, None), per_mille: 150, stream: 23, shows: needs_exhaustion },
     World { run: refusals::run, per_mille: 250, stream: 98, shows: needs_refusals },
-    World { run: api::run, per_mille: 300, stream: 107, shows: |_| false },
+    World { run: api::run, per_mille: 300, stream: 107, shows: |flaw| flaw == Flaw::LateWritesRun },
     World { run: run_lifecycle, per_mille: 250, stream: 19, shows: needs_lifecycle },
     World { run: arrivals::run, per_mille: 100, stream: 42, shows: |_| false },
     World { run: slow_disks::run, per_mille: 120, stream: 60, shows: |_| false },

@@ -119,7 +119,7 @@ impl Oracle {
             self.permits.send(op);
             self.expirables.send(op);
             match op {
-                Op::Check { .. } | Op::SetAcl { .. } => {}
+                Op::Check { .. } | Op::Require { .. } | Op::SetAcl { .. } => {}
                 // The workload's clients cannot send these.
                 Op::CreateIfNotExists { .. }
                 | Op::CheckNotExists { .. }

@@ -125,6 +125,8 @@ impl Reasons {
             )),
             // The state machine decides this one later. The runs that set quotas check its sums.
             (Some(RefusalCause::Quota), _) if view.machine().tree().has_quotas() => Ok(()),
+            // This one too, and the reference model of `swarm::api` checks it.
+            (Some(RefusalCause::InheritedAcl), _) => Ok(()),
             (Some(cause), _) if !is_valid => Err(format!(
                 "refuses request {tag} for a reason that does not hold: {cause:?}"
             )),

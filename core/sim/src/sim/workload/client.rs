@@ -363,6 +363,14 @@ impl Client {
         }
     }
 
+    /// This has no other effect, so a paused client can take it at once.
+    pub(crate) fn announce_level(&mut self, now: Time, on: ConnId, level: u32) {
+        if let Some((_, link, _)) = self.conn.filter(|(conn, ..)| *conn == on) {
+            self.core
+                .handle(now, Input::Level { link, level }, &mut Vec::new());
+        }
+    }
+
     /// Handles a message. One of an earlier connection is ignored.
     pub(crate) fn arrive(&mut self, context: &mut ClientContext<'_>, body: PacketBody) -> Verdict {
         let Some((conn, link, _)) = self.conn else {

@@ -99,7 +99,8 @@ fn explain(refusal: HttpRefusal, node: &NodeHandle, address: SocketAddr) -> Refu
             "this address has as many requests in progress as --connections-per-address permits",
         ),
         HttpRefusal::PerSecond => {
-            let why = refusal_cause::of_request(node, RefusalCause::RateLimit).unwrap_or_default();
+            let why =
+                node.with_view(|view| refusal_cause::of_request(view, RefusalCause::RateLimit));
             log(Incident::Throttled, &why);
             return Refusal::throttled(why);
         }

@@ -21,6 +21,7 @@ use std::sync::LazyLock;
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
+use axum::middleware::map_response;
 use axum::response::IntoResponse;
 use axum::routing::{MethodRouter, any, delete, get, post};
 
@@ -37,7 +38,10 @@ pub(super) fn router() -> Router<SiteHandle> {
         .route("/api/v1/", get(describe))
         .route("/api/{*path}", any(no_route))
         .route("/api/v1/znodes", znodes_routes())
-        .route("/api/v1/znodes/", znodes_routes());
+        .route(
+            "/api/v1/znodes/",
+            get(znodes::get).layer(map_response(znodes::forbid_caching)),
+        );
     let documented = documented().into_iter();
     documented
         .fold(router, |router, (path, methods)| {
@@ -91,7 +95,8 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 25] {
 }
 
 fn znodes_routes() -> MethodRouter<SiteHandle> {
-    get(znodes::get).put(znodes::put).delete(znodes::delete)
+    let methods = get(znodes::get).put(znodes::put).delete(znodes::delete);
+    methods.layer(map_response(znodes::forbid_caching))
 }
 
 async fn describe() -> impl IntoResponse {

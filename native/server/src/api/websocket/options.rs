@@ -19,6 +19,8 @@ pub(crate) struct Options {
     pub(super) parts: bool,
     /// Whether a binary client is informed of how many replies its session keeps.
     pub(super) reply_cache: bool,
+    /// Whether the client is informed of the cluster's feature level.
+    pub(super) level: bool,
     /// Whether this port serves administrators.
     pub(super) takes_token: bool,
 }
@@ -39,6 +41,7 @@ impl Options {
             early_pongs: has("early_pongs"),
             parts: has("parts"),
             reply_cache: has("reply_cache"),
+            level: has("level"),
             takes_token,
         }
     }

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use otterkeeper_client::internal::{EMPTY_PART, PART_BYTES};
 use otterkeeper_node::base::id::Index;
+use otterkeeper_node::config::FEATURE_LEVEL;
 use otterkeeper_node::flow::{SendBuffer, Window};
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchCursor, WatchEvent};
@@ -114,10 +115,13 @@ pub(super) struct Sink {
     /// Whether the client accepts text frames among binary ones.
     pub(super) wants_causes: bool,
     pub(super) wants_reply_cache: bool,
+    /// The feature level that the client knows of, if it has asked for it.
+    pub(super) announced_level: Option<u32>,
 }
 
 impl Sink {
-    fn answer(&self, tag: u64, reply: Reply, cause: Option<RefusalCause>) {
+    fn answer(&mut self, tag: u64, reply: Reply, cause: Option<RefusalCause>) {
+        self.announce_level();
         let mut out = self.out.borrow_mut();
         if tag == PONG {
             if mem::take(&mut out.owes_empty_part) {
@@ -133,11 +137,20 @@ impl Sink {
         }
         let cause = match reply.result {
             Err(Error::MarshallingError) => Some(format!("the request is {}", out.too_long)),
-            _ => cause.and_then(|cause| refusal_cause::of_request(&self.node, cause)),
+            _ => cause.map(|cause| {
+                self.node
+                    .with_view(|view| refusal_cause::of_request(view, cause))
+            }),
         };
         self.announce(&mut out, cause.as_deref());
         let length = match out.encoding {
-            Encoding::Json => out.push(TEXT, json_reply(tag, reply, cause.as_deref()).as_bytes()),
+            Encoding::Json => {
+                let mut text = json_reply(tag, reply, cause.as_deref());
+                if let Some(level) = self.announced_level.filter(|_| is_connected) {
+                    text = json::with_level(&text, level);
+                }
+                out.push(TEXT, text.as_bytes())
+            }
             Encoding::Binary => {
                 let frame = encode_server(&ServerFrame::Reply { id: tag, reply });
                 // A cause belongs to the very next message.
@@ -152,6 +165,21 @@ impl Sink {
         if is_connected && self.wants_reply_cache && out.encoding == Encoding::Binary {
             let cache = self.node.with_view(|view| view.machine().reply_cache());
             out.push(BINARY, &encode_server(&ServerFrame::ReplyCache(cache)));
+        }
+    }
+
+    fn announce_level(&mut self) {
+        let Some(known) = self
+            .announced_level
+            .as_mut()
+            .filter(|known| **known < FEATURE_LEVEL)
+        else {
+            return;
+        };
+        let level = self.node.with_view(|view| view.machine().features());
+        let mut out = self.out.borrow_mut();
+        if mem::replace(known, level) != level && out.encoding == Encoding::Binary {
+            out.push(BINARY, &encode_server(&ServerFrame::Level(level)));
         }
     }
 

@@ -4,6 +4,8 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
+use otterkeeper_node::config::FEATURE_LEVEL;
+
 use super::leader::at_leader;
 use super::operator::Operator;
 
@@ -16,6 +18,11 @@ pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
             .ask_within(LIMIT, "POST", "/api/v1/feature-level", "")
             .await?;
         let level = leader.newest_level;
-        Ok(format!("the cluster is at feature level {level}"))
+        let limit = if level < FEATURE_LEVEL {
+            ", the highest that its leader supports"
+        } else {
+            ""
+        };
+        Ok(format!("the cluster is at feature level {level}{limit}"))
     })
 }

@@ -8,8 +8,8 @@ use std::collections::HashSet;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use otterkeeper_client::EntryGuard;
 use otterkeeper_client::internal::Lease;
+use otterkeeper_client::{ClientError, EntryGuard};
 use otterkeeper_node::request::Error;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -214,10 +214,13 @@ async fn put_back(entry: EntryGuard, sets_aside: bool) -> Result<&'static str, F
         return Ok("stays in the queue");
     }
     let moved = timeout(REPLY_TIME, entry.set_aside()).await;
-    if moved.unwrap_or(Ok(false))? {
-        Ok("was set aside")
-    } else {
-        Ok("may still be in the queue")
+    match moved.unwrap_or(Ok(false)) {
+        Ok(true) => Ok("was set aside"),
+        Ok(false) => Ok("may still be in the queue"),
+        Err(ClientError::Refused(Error::InvalidAcl, _)) => Ok(
+            "stays in the queue, because its ACL can be copied only after `otterkeeper cluster raise-level`",
+        ),
+        Err(error) => Err(error.into()),
     }
 }
 

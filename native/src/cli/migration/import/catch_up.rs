@@ -2,7 +2,7 @@
 //! are too far ahead, or that the ACL protects, are counted and left as they are.
 
 use futures_util::future::{try_join, try_join_all};
-use otterkeeper_node::request::{CreateMode, Error, Op, Request, Stat};
+use otterkeeper_node::request::{Condition, CreateMode, Error, Op, Request, Stat};
 use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
@@ -168,7 +168,8 @@ async fn age(
         // Each write names the version before it, so that none replaces another client's.
         let (first_list, first_set) = (acl_version - lists, version - sets);
         let acl_versions = first_list..first_list + of_list;
-        let mut ops = Vec::from_iter(acl_versions.map(|before| znode.set_acl(before)));
+        let mut ops = vec![Op::require(path, Condition::Czxid(stat.czxid))];
+        ops.extend(acl_versions.map(|before| znode.set_acl(before)));
         for before in first_set..first_set + of_data {
             // Only the last write needs the data, because all of them are one transaction.
             let is_last = before == first_set + of_data - 1;

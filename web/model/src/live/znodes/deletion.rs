@@ -1,6 +1,6 @@
 //! All that a recursive delete would remove, counted before the visitor confirms it.
 
-use otterkeeper_sim::request::{Error, Op, ReadKind, Request, Response};
+use otterkeeper_sim::request::{Condition, Error, Op, ReadKind, Request, Response};
 
 use super::ask::{Ask, Purpose, join, read};
 
@@ -12,6 +12,8 @@ pub struct Deletion {
     pub paths: Vec<String>,
     /// The znodes that have not listed their children yet.
     waiting: Vec<String>,
+    /// Conditions that fail if a listed znode has been replaced since.
+    identities: Vec<Op>,
     /// Whether some children could not be listed.
     pub is_unsure: bool,
 }
@@ -21,6 +23,7 @@ impl Deletion {
         let deletion = Self {
             paths: vec![path.to_owned()],
             waiting: vec![path.to_owned()],
+            identities: Vec::new(),
             is_unsure: false,
         };
         (deletion, children_of(path))
@@ -40,10 +43,12 @@ impl Deletion {
             return Vec::new();
         };
         self.waiting.swap_remove(place);
-        let Ok(Response::Children { names, .. }) = result else {
+        let Ok(Response::Children { names, stat }) = result else {
             self.is_unsure = true;
             return Vec::new();
         };
+        self.identities
+            .push(Op::require(path, Condition::Czxid(stat.czxid)));
         let found: Vec<String> = names.iter().map(|name| join(path, name)).collect();
         self.paths.extend_from_slice(&found);
         if self.is_too_much() {
@@ -57,7 +62,8 @@ impl Deletion {
     pub(super) fn request(&self) -> Option<Request> {
         let paths = self.paths.iter().rev().cloned();
         let deletes = paths.map(|path| Op::Delete { path, version: -1 });
-        self.is_ready().then(|| Request::Multi(deletes.collect()))
+        let ops = self.identities.iter().cloned().chain(deletes);
+        self.is_ready().then(|| Request::Multi(ops.collect()))
     }
 }
 
@@ -89,8 +95,10 @@ mod tests {
         let Some(Request::Multi(ops)) = deletion.request() else {
             panic!("nothing is deleted");
         };
-        let paths: Vec<&str> = ops.iter().map(Op::path).collect();
-        assert_eq!(paths, ["/a/c", "/a/b", "/a"]);
+        let listed =
+            ["/a", "/a/b"].map(|path| Op::require(path, Condition::Czxid(Stat::default().czxid)));
+        let deletes = ["/a/c", "/a/b", "/a"].map(|path| Op::delete(path, -1));
+        assert_eq!(ops, [&listed[..], &deletes].concat());
         assert!(deletion.is_unsure);
     }
 

@@ -1,6 +1,6 @@
 //! The dialogs of the znode browser: what is typed into each, and the requests that confirm it.
 
-use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
+use otterkeeper_sim::request::{Acl, Condition, CreateMode, Op, Request, Stat};
 use otterkeeper_sim::service::path::{self, InvalidPath};
 use otterkeeper_sim::service::quota::Limits;
 use otterkeeper_sim::service::quota::lookup::{Quota, change};
@@ -15,11 +15,10 @@ pub enum Dialog {
         mode: CreateMode,
     },
     Delete(Deletion),
-    /// Entries as `scheme:id` with their permissions, and the version of the list that they came
-    /// from.
+    /// Entries as `scheme:id` with their permissions, and the znode's Stat when they were read.
     Acl {
         entries: Vec<(String, u32)>,
-        version: i32,
+        stat: Stat,
     },
     /// Hard limits for znodes and for bytes; empty for none.
     Quota([String; 2]),
@@ -36,11 +35,10 @@ impl Dialog {
     /// users out.
     pub fn acl(chosen: &Chosen) -> Option<Self> {
         let (list, stat) = chosen.acl.as_ref()?;
-        let is_masked = |one: &Acl| one.scheme == "digest" && one.id.ends_with(":x");
         let entry = |one: &Acl| (format!("{}:{}", one.scheme, one.id), one.perms);
-        (!list.iter().any(is_masked)).then(|| Self::Acl {
+        (!list.iter().any(Acl::is_masked)).then(|| Self::Acl {
             entries: list.iter().map(entry).collect(),
-            version: stat.aversion,
+            stat: *stat,
         })
     }
 
@@ -65,7 +63,7 @@ impl Dialog {
     /// The requests that carry it out, of which only the last one must succeed; `None` while the
     /// input is incomplete.
     pub(super) fn requests(&self, chosen: &Chosen) -> Option<Vec<Request>> {
-        let op = match self {
+        let request = match self {
             Self::Delete(deletion) => return Some(vec![deletion.request()?]),
             Self::Quota(typed) => {
                 let limit = |text: &String| match text.trim() {
@@ -75,21 +73,24 @@ impl Dialog {
                 let [count, bytes] = typed.each_ref().map(limit);
                 return Some(set_quota(chosen, (count?, bytes?)));
             }
-            Self::Create { path, mode } => command::create(path.clone(), "", *mode).inheriting(),
-            Self::Acl { entries, version } => {
+            Self::Create { path, mode } => {
+                Request::Write(command::create(path.clone(), "", *mode).inheriting())
+            }
+            Self::Acl { entries, stat } => {
                 let entry = |(who, perms): &(String, u32)| {
                     let (scheme, id) = who.split_once(':').unwrap_or((who, ""));
                     let (perms, scheme, id) = (*perms, scheme.to_owned(), id.to_owned());
                     Acl { perms, scheme, id }
                 };
-                Op::SetAcl {
+                let set = Op::SetAcl {
                     path: chosen.path.clone(),
                     acl: entries.iter().map(entry).collect(),
-                    version: *version,
-                }
+                    version: stat.aversion,
+                };
+                set.only_if(Condition::Czxid(stat.czxid))
             }
         };
-        Some(vec![Request::Write(op)])
+        Some(vec![request])
     }
 }
 
@@ -104,8 +105,8 @@ fn set_quota(chosen: &Chosen, hard: (Option<i64>, Option<i64>)) -> Vec<Request> 
     if old.is_none() && hard == (None, None) {
         return vec![Request::Ping];
     }
-    let version = old.map(|quota| quota.version);
-    let (parents, ops) = change(&chosen.path, version, &Limits { soft, hard });
+    let mzxid = old.map(|quota| quota.mzxid);
+    let (parents, ops) = change(&chosen.path, mzxid, &Limits { soft, hard });
     let create = |path| command::create(path, "", CreateMode::Persistent).inheriting();
     let parents = parents.into_iter().map(|path| Request::Write(create(path)));
     parents.chain([Request::Multi(ops)]).collect()
@@ -113,7 +114,7 @@ fn set_quota(chosen: &Chosen, hard: (Option<i64>, Option<i64>)) -> Vec<Request> 
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_sim::request::Stat;
+    use otterkeeper_sim::base::id::Index;
     use otterkeeper_sim::service::acl;
 
     use super::*;
@@ -121,6 +122,7 @@ mod tests {
     fn chosen(acl: Vec<Acl>) -> Chosen {
         let stat = Stat {
             aversion: 4,
+            czxid: Index(7),
             ..Stat::default()
         };
         Chosen {
@@ -136,7 +138,7 @@ mod tests {
         assert!(Dialog::acl(&chosen(acl::masked(&acl))).is_none());
         let one = chosen(acl.clone());
         let (path, version) = (one.path.clone(), 4);
-        let set = Request::Write(Op::SetAcl { path, acl, version });
+        let set = Op::SetAcl { path, acl, version }.only_if(Condition::Czxid(Index(7)));
         assert_eq!(Dialog::acl(&one).unwrap().requests(&one), Some(vec![set]));
     }
 

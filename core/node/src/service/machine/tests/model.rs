@@ -46,7 +46,8 @@ impl Model {
 
     fn run(&mut self, zxid: u64, session: u64, op: &Op) -> bool {
         match op {
-            Op::CreateIfNotExists { .. }
+            Op::Require { .. }
+            | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => unreachable!("no extension is generated"),

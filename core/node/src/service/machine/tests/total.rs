@@ -167,6 +167,7 @@ fn command(log: &mut Log, event: Event) -> LogCommand {
                 number: number + u64::from(!right),
                 ids,
                 request,
+                inherits: true,
             }
         }
         Event::Open => {

@@ -62,7 +62,7 @@ fn a_changed_entry_is_read_again_and_a_deleted_one_is_skipped() {
         );
         let ops = out.requests[0].ops().unwrap();
         assert_eq!(
-            (ops.len(), ops[1].path()),
+            (ops.len(), ops[1 + CREATE_ENTRY].path()),
             (1 + OPERATIONS, "/q/entries/entry-100-")
         );
     }

@@ -5,7 +5,6 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 
-use super::inheritance;
 use super::members::{is_same_change, parse};
 use super::model::{Answer, Model};
 use super::tree::{Outcome, parent};
@@ -24,8 +23,6 @@ pub(super) struct Call {
     pub(super) request: NodeRequest,
     /// The latest zxid that any client had seen when it was sent.
     pub(super) after: Index,
-    /// The latest that its own client had seen.
-    pub(super) seen: Index,
 }
 
 /// The check of one connection that has a session.
@@ -89,7 +86,7 @@ impl Check {
             session,
             is_read_only,
             replays,
-            watches: Watches::new(user, zxid),
+            watches: Watches::new(user, replays, zxid),
             received: Vec::new(),
         }
     }
@@ -143,9 +140,6 @@ impl Check {
                 Property::NoLostWrite
             };
             return broken(property, text);
-        }
-        if !self.is_read_only {
-            inheritance::check(model, request, (call.seen, call.after), zxid, hard_paths)?;
         }
         self.check_events(call)
     }
@@ -305,10 +299,7 @@ impl Check {
                 NodeRequest::Standard(Request::Reconfig(logged)),
                 NodeRequest::Standard(Request::Reconfig(sent)),
             ) => is_same_change(logged, sent),
-            (NodeRequest::Standard(logged), NodeRequest::Standard(sent)) => {
-                inheritance::is_same_write(logged, sent)
-            }
-            _ => false,
+            _ => logged == request,
         };
         let write = model.at(reply.zxid).write.as_ref().filter(|write| {
             (write.session, write.user) == (self.session, self.user) && is_same(&write.request)

@@ -19,7 +19,7 @@ use crate::request::{
     Reply, Request, Response, SetWatches, WatchEvent, WatchKind, WatchMode,
 };
 use crate::sim::verify::oracle::{Verdict, broken};
-use crate::sim::{HardPaths, PacketBody, Property, Sim};
+use crate::sim::{HardPaths, PacketBody, Property, Sim, SimAction};
 
 const TIMEOUT: Span = Span::from_ms(4_000);
 /// The silence after which a client tries another server.
@@ -153,6 +153,20 @@ impl Client {
                 omit_acls(request);
             }
             self.send(world, request);
+            if self.habit == Habit::Sessionless && world.rng.chance(25) {
+                self.restart_member(world);
+            }
+        }
+    }
+
+    /// Restarts this client's member while its requests are on their way. A session would number
+    /// them, but without one only the process tells them from those of the next client.
+    fn restart_member(&self, world: &mut World<'_>) {
+        let has_faults = world.sim.settings().faults.is_some();
+        if let Some(connection) = self.connection.as_ref().filter(|_| has_faults) {
+            world.hard_paths.restarts_amid_requests_without_a_session += 1;
+            world.sim.intervene(&SimAction::Kill(connection.node));
+            world.sim.intervene(&SimAction::Restart(connection.node));
         }
     }
 
@@ -187,7 +201,7 @@ impl Client {
         let once = Once {
             number: last + 1,
             answered: last.saturating_sub(world.rng.below(3)),
-            change: world.requests().change(),
+            change: world.requests().native_change(),
         };
         numbered.push_front(once.clone());
         numbered.truncate(4);
@@ -205,12 +219,7 @@ impl Client {
                 request => request,
             };
             world.sim.guest_asks(node, conn, sent);
-            let seen = self.handle.watches.zxid;
-            connection.calls.push_back(Call {
-                request,
-                after,
-                seen,
-            });
+            connection.calls.push_back(Call { request, after });
         }
     }
 

@@ -11,7 +11,7 @@ use super::tree::{Change, Outcome, Transaction, Tree, parent};
 use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::raft::message::{Entry, Payload};
-use crate::request::{ChangeKind, Error, EventKind, Expected, NodeRequest, Once, Op};
+use crate::request::{Acl, ChangeKind, Error, EventKind, Expected, NodeRequest, Once, Op};
 use crate::request::{Request, Response};
 use crate::service::command::{LogCommand, Origin, WriteRequest};
 use crate::sim::verify::oracle::{Verdict, broken};
@@ -221,6 +221,7 @@ impl Execution<'_> {
                 number,
                 ids,
                 request,
+                ..
             } => {
                 if self.is_next((session, epoch), number) {
                     self.write(session, User::of(&ids), request);
@@ -231,6 +232,7 @@ impl Execution<'_> {
                 ids,
                 op,
                 expected,
+                ..
             } => {
                 if self.is_new(origin) {
                     self.sessionless_write(User::of(&ids), op, expected);
@@ -382,7 +384,12 @@ impl Execution<'_> {
         let permissions = parent.map_or(0, |parent| user.permissions(&parent.acl));
         let is_single = u64::from(permissions.is_power_of_two());
         match op {
-            Op::Create { .. } => self.hard_paths.creates_with_a_single_permission += is_single,
+            Op::Create { acl, .. } => {
+                let is_protected = parent.is_some_and(|parent| *parent.acl != [Acl::open()]);
+                let inherits = *acl == Acl::inherited() && permissions & Acl::CREATE != 0;
+                self.hard_paths.protected_acls_inherited += u64::from(is_protected && inherits);
+                self.hard_paths.creates_with_a_single_permission += is_single;
+            }
             Op::Delete { .. } => self.hard_paths.deletes_with_a_single_permission += is_single,
             _ => {}
         }

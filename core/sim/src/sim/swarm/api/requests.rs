@@ -15,14 +15,15 @@ use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::request::{
-    Acl, Batch, Change, CreateMode, Expected, List, NodeRequest, Op, Query, Read, ReadKind,
-    Reconfig, Request, Subject, WatchKind, WatchMode,
+    Acl, Batch, Change, Condition, CreateMode, Expected, List, NodeRequest, Op, Query, Read,
+    ReadKind, Reconfig, Request, Subject, WatchKind, WatchMode,
 };
 
 const PATHS: [&str; 8] = [
     "/a", "/a/x", "/a/y", "/a/x/z", "/b", "/b/x", "/b/y", "/b/x/z",
 ];
 const PERMISSIONS: [u32; 5] = [Acl::READ, Acl::WRITE, Acl::CREATE, Acl::DELETE, Acl::ADMIN];
+const LONG_TRANSACTION: usize = 150;
 /// Longer than a run, because the model has no clock.
 const TTL_MS: u64 = 3_600_000;
 
@@ -126,8 +127,34 @@ impl Requests<'_> {
         NodeRequest::Resume { request, seen }
     }
 
-    pub(super) fn change(&mut self) -> Change {
+    /// A change that may depend on a znode as it was a while ago, or copy its ACL.
+    pub(super) fn native_change(&mut self) -> Change {
+        if self.rng.chance(500) {
+            return self.change();
+        }
+        let (path, mut op) = (self.existing_path(), self.op());
+        let past = Index(self.model.zxid().0.saturating_sub(self.rng.below(40)));
+        let znode = self.model.at(past).tree.get(&path);
+        let stat = znode.map(|znode| znode.stat).unwrap_or_default();
+        let condition = self.pick(&[
+            Condition::Czxid(stat.czxid),
+            Condition::Mzxid(stat.mzxid),
+            Condition::Pzxid(stat.pzxid),
+            Condition::MayDeleteChildren,
+        ]);
+        if let Op::Create { acl, .. } = &mut op {
+            *acl = Acl::copied_from(&self.existing_path());
+        }
+        Change::All(vec![Op::require(path, condition), op])
+    }
+
+    fn change(&mut self) -> Change {
         match self.rng.below(10) {
+            // The events of a long transaction are made later, as connections drain.
+            0 if self.rng.chance(100) => {
+                let set = Op::set_data(self.existing_path(), None, -1);
+                Change::All([vec![set; LONG_TRANSACTION], self.several(Self::op)].concat())
+            }
             0..2 => Change::All(self.several(Self::op)),
             2 => Change::One(Op::SetAcl {
                 path: self.existing_path(),

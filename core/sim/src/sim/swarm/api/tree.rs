@@ -9,11 +9,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use super::inheritance::inherit;
 use super::user::User;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    Acl, CreateMode, Error, EventKind, List, Listed, Op, Query, Read, ReadKind, Request, Response,
-    Stat,
+    Acl, Condition, CreateMode, Error, EventKind, List, Listed, Op, Query, Read, ReadKind, Request,
+    Response, Stat,
 };
 
 pub(super) type Outcome = Result<Response, Error>;
@@ -32,6 +33,8 @@ pub(super) struct Change {
     pub(super) kind: EventKind,
     pub(super) path: String,
     pub(super) acl: Rc<[Acl]>,
+    /// The parent's ACL, if a znode was deleted.
+    pub(super) parent_acl: Option<Rc<[Acl]>>,
 }
 
 #[derive(Clone)]
@@ -251,6 +254,7 @@ impl Transaction {
                 check_version(*version, self.open(path, Acl::READ)?.stat.version)?;
                 Ok(Response::Checked)
             }
+            Op::Require { path, condition } => self.require(path, *condition),
             Op::CreateIfNotExists {
                 path,
                 data,
@@ -276,6 +280,23 @@ impl Transaction {
         }
     }
 
+    fn require(&self, path: &str, condition: Condition) -> Outcome {
+        let stat = self.tree.get(path).ok_or(Error::NoNode)?.stat;
+        let (wanted, found) = match condition {
+            Condition::Czxid(zxid) => (zxid, stat.czxid),
+            Condition::Mzxid(zxid) => (zxid, stat.mzxid),
+            Condition::Pzxid(zxid) => (zxid, stat.pzxid),
+            Condition::MayDeleteChildren => {
+                return self.open(path, Acl::DELETE).and(Ok(Response::Checked));
+            }
+        };
+        self.open(path, Acl::READ)
+            .or(self.open(parent(path), Acl::READ))?;
+        (wanted == found)
+            .then_some(Response::Checked)
+            .ok_or(Error::BadVersion)
+    }
+
     fn create(
         &mut self,
         path: &str,
@@ -284,6 +305,10 @@ impl Transaction {
         mode: CreateMode,
         wants_stat: bool,
     ) -> Outcome {
+        let copied = match acl {
+            [only] if only.scheme == "copy" => Some(self.open(&only.id, Acl::READ | Acl::ADMIN)?),
+            _ => None,
+        };
         let parent = self.open(parent(path), Acl::CREATE)?;
         let mut path = String::from(path);
         if mode.is_sequential() {
@@ -295,10 +320,15 @@ impl Transaction {
         if parent.stat.ephemeral_owner != SessionId(0) {
             return Err(Error::NoChildrenForEphemerals);
         }
+        let acl = match copied {
+            Some(source) => source.acl.clone(),
+            None if acl == Acl::inherited() => inherit(&parent.acl, self.user)?.into(),
+            None => acl.into(),
+        };
         let owner = mode.is_ephemeral().then_some(self.session);
         let znode = Znode {
             data: data.clone(),
-            acl: acl.into(),
+            acl,
             stat: Stat {
                 czxid: self.zxid,
                 mzxid: self.zxid,
@@ -370,8 +400,18 @@ impl Transaction {
     }
 
     fn notify(&mut self, kind: EventKind, path: &str, znode: &Znode) {
+        let parent = self
+            .tree
+            .get(parent(path))
+            .filter(|_| kind == EventKind::NodeDeleted);
+        let parent_acl = parent.map(|parent| parent.acl.clone());
         let (path, acl) = (path.into(), znode.acl.clone());
-        self.changes.push(Change { kind, path, acl });
+        self.changes.push(Change {
+            kind,
+            path,
+            acl,
+            parent_acl,
+        });
     }
 }
 

@@ -71,6 +71,8 @@ pub(super) const fn kind_of(mode: WatchMode) -> WatchKind {
 
 pub(super) struct Watches {
     user: User,
+    /// Whether deletions are also reported to those who may list the parent.
+    is_native: bool,
     table: Table,
     /// The state that the connection has reached.
     pub(super) zxid: Index,
@@ -79,9 +81,10 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    pub(super) fn new(user: User, zxid: Index) -> Self {
+    pub(super) fn new(user: User, is_native: bool, zxid: Index) -> Self {
         Self {
             user,
+            is_native,
             table: Table::default(),
             zxid,
             due: Vec::new(),
@@ -199,7 +202,11 @@ impl Watches {
     }
 
     fn notify(&mut self, zxid: Index, change: &Change) {
-        if self.user.may(Acl::READ, &change.acl) {
+        let of_parent = change.parent_acl.iter().filter(|_| self.is_native);
+        if of_parent
+            .chain([&change.acl])
+            .any(|acl| self.user.may(Acl::READ, acl))
+        {
             let (kind, path) = (change.kind, change.path.clone());
             self.due.push(WatchEvent { kind, path, zxid });
         }

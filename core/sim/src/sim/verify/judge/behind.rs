@@ -112,7 +112,7 @@ fn wrote<'a>(
         }
         Op::SetData { path, .. } => (path, Kind::Set),
         Op::Delete { path, .. } => (path, Kind::Delete),
-        Op::SetAcl { .. } | Op::Check { .. } => return,
+        Op::SetAcl { .. } | Op::Check { .. } | Op::Require { .. } => return,
         // The workload's clients cannot send these.
         Op::CreateIfNotExists { .. }
         | Op::CheckNotExists { .. }

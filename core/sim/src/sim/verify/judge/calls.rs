@@ -627,8 +627,8 @@ impl Recorder {
                 key,
                 version: wanted(*version),
             },
-            // This version is that of the access control list.
-            Op::SetAcl { .. } => Step::Check { key, version: None },
+            // The judge follows neither zxids nor the version of the access control list.
+            Op::SetAcl { .. } | Op::Require { .. } => Step::Check { key, version: None },
             // The workload's clients cannot send these.
             Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }

@@ -291,7 +291,7 @@ impl Permits {
             Op::Create { path, .. } => (path, 0),
             Op::SetData { path, .. } => (path, Acl::WRITE),
             Op::SetAcl { path, .. } => (path, Acl::ADMIN),
-            Op::Delete { .. } | Op::Check { .. } => return Ok(()),
+            Op::Delete { .. } | Op::Check { .. } | Op::Require { .. } => return Ok(()),
             // The workload's clients cannot send these.
             Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }

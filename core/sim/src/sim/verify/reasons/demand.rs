@@ -123,6 +123,7 @@ impl Demand {
                 Op::SetAcl { acl, .. } => self.add_acl(acl),
                 Op::Delete { .. }
                 | Op::Check { .. }
+                | Op::Require { .. }
                 | Op::CheckNotExists { .. }
                 | Op::RemoveRecursive { .. }
                 | Op::Invalid => {}

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use axum::http::StatusCode;
 use otterkeeper_node::base::id::ConnId;
-use otterkeeper_node::node::{CloseCause, RefusalCause};
+use otterkeeper_node::node::{CloseCause, RefusalCause, WRITE_LIMIT};
 use otterkeeper_node::request::{
     CloseReason, CreateMode, Error, Expected, NodeRequest, Op, Reply, Request, Stat, WatchCursor,
     WatchEvent,
@@ -18,9 +18,8 @@ use crate::api::http::refusal::Refusal;
 use crate::api::refusal_cause;
 use crate::driver::{ClientSink, NodeHandle, Served};
 
-/// Time in which the cluster must answer one request.
+/// Time in which the cluster must answer a read. The node limits that of a write.
 const REPLY_LIMIT: Duration = Duration::from_secs(10);
-const FOUNDING_POLL: Duration = Duration::from_millis(5);
 const TIMED_OUT: &str = "the cluster did not respond in time";
 
 enum Heard {
@@ -78,6 +77,20 @@ fn unavailable(cause: CloseCause) -> Refusal {
     })
 }
 
+fn outcome_unknown() -> Refusal {
+    Refusal::new(
+        StatusCode::SERVICE_UNAVAILABLE,
+        Error::OutcomeUnknown.name(),
+        "the cluster did not respond in time: the change may have been applied, so check before you retry",
+    )
+}
+
+/// The refusal of a write that the node has dropped. It comes once the write can enter no log.
+pub(in crate::api::http) async fn abandoned_write() -> Refusal {
+    sleep(Duration::from_micros(WRITE_LIMIT.0)).await;
+    outcome_unknown()
+}
+
 impl Visit {
     pub(in crate::api::http) async fn open(
         node: NodeHandle,
@@ -123,6 +136,10 @@ impl Visit {
             .with_view(|view| view.settings().max_depth as usize)
     }
 
+    pub(in crate::api::http) fn has_conditions(&self) -> bool {
+        self.node.with_view(|view| view.machine().has_conditions())
+    }
+
     /// A znode's kind and Stat in this member's tree, which may be out of date.
     pub(in crate::api::http) fn look(&self, path: &str) -> Option<(CreateMode, Stat)> {
         self.node.with_view(|view| {
@@ -149,7 +166,6 @@ impl Visit {
         expected: Option<Expected>,
     ) -> Result<Reply, Refusal> {
         let bytes = op.path().len() + op.data_len();
-        self.wait_for_founding().await?;
         self.wait_for_room(bytes).await?;
         let reply = self.submit(Request::Write(op), expected, bytes).await?;
         if reply.result == Err(Error::Unimplemented) {
@@ -170,18 +186,21 @@ impl Visit {
         let request = NodeRequest::Sessionless { request, expected };
         self.node.count_bytes(self.conn, bytes);
         self.node.submit(self.conn, 0, request, bytes);
-        match timeout(REPLY_LIMIT, self.heard.recv()).await {
+        let heard = if is_write {
+            Ok(self.heard.recv().await)
+        } else {
+            timeout(REPLY_LIMIT, self.heard.recv()).await
+        };
+        match heard {
             Ok(Some(Heard::Reply(reply, cause))) => self.explained(reply, cause),
             Ok(Some(Heard::Hangup(CloseCause::AuthFailed))) => Err(Refusal::new(
                 StatusCode::UNAUTHORIZED,
                 Error::AuthFailed.name(),
                 Error::AuthFailed.to_string(),
             )),
-            _ if is_write => Err(Refusal::new(
-                StatusCode::SERVICE_UNAVAILABLE,
-                Error::OutcomeUnknown.name(),
-                "the cluster did not respond in time: the change may have been applied, so check before you retry",
-            )),
+            // The node hangs up only once the write is in a log, or can enter none.
+            Ok(Some(Heard::Hangup(_))) if is_write => Err(outcome_unknown()),
+            Ok(None) if is_write => Err(abandoned_write().await),
             Ok(Some(Heard::Hangup(cause))) => Err(unavailable(cause)),
             _ => Err(Refusal::unavailable(TIMED_OUT)),
         }
@@ -193,17 +212,6 @@ impl Visit {
             Heard::Event(event) => Some(event),
             Heard::Reply(..) | Heard::Hangup(_) => None,
         }
-    }
-
-    /// A new cluster has a leader just before the entry that sets its feature level is applied.
-    async fn wait_for_founding(&self) -> Result<(), Refusal> {
-        let founding = async {
-            while !self.node.with_view(|view| view.machine().initialised()) {
-                sleep(FOUNDING_POLL).await;
-            }
-        };
-        let founded = timeout(REPLY_LIMIT, founding).await;
-        founded.map_err(|_| Refusal::unavailable(TIMED_OUT))
     }
 
     /// Lets a large write wait for its turn, as on the other protocols.
@@ -226,10 +234,12 @@ impl Visit {
             return Err(Refusal::of(error, ""));
         }
         if let Err(error) = reply.result
-            && let Some(message) =
-                cause.and_then(|cause| refusal_cause::of_request(&self.node, cause))
+            && let Some(cause) = cause
         {
-            if cause == Some(RefusalCause::RateLimit) {
+            let message = self
+                .node
+                .with_view(|view| refusal_cause::of_request(view, cause));
+            if cause == RefusalCause::RateLimit {
                 return Err(Refusal::throttled(message));
             }
             let mut refusal = Refusal::of(error, "");

@@ -8,12 +8,13 @@ mod write;
 use core::time::Duration;
 
 use axum::extract::Path;
-use axum::http::header;
+use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::Response as Answer;
 use otterkeeper_node::wire::json;
 
+use self::etag::Format;
 pub(in crate::api::http) use self::read::get;
 pub(in crate::api::http) use self::write::{delete, put};
 use crate::api::http::input::check_path;
@@ -25,6 +26,25 @@ fn znode(path: Option<Path<String>>) -> Result<String, Refusal> {
     let path = format!("/{}", path.strip_suffix('/').unwrap_or(&path));
     check_path(&path)?;
     Ok(path)
+}
+
+/// The path of a write. A final slash is usually followed by a variable that was empty.
+fn written_znode(path: Option<Path<String>>) -> Result<String, Refusal> {
+    if path.as_ref().is_some_and(|path| path.ends_with('/')) {
+        return Err(Refusal::bad_request(
+            "the path of a write must not end with a slash: is a name missing?",
+        ));
+    }
+    znode(path)
+}
+
+/// Forbids caches to keep a response, which they could serve after a change or to another user.
+pub(in crate::api::http) async fn forbid_caching(mut response: Response) -> Response {
+    let no_store = HeaderValue::from_static("no-store");
+    response
+        .headers_mut()
+        .insert(header::CACHE_CONTROL, no_store);
+    response
 }
 
 /// Parses the value of a parameter, which must be from 1 ms to `longest`.
@@ -40,10 +60,10 @@ fn duration(name: &str, text: &str, longest: Duration) -> Result<Duration, Refus
 }
 
 /// A successful reply in the WebSocket API's format, with the path.
-fn in_json(path: &str, zxid: Index, answer: Answer) -> Response {
+fn in_json(path: &str, zxid: Index, answer: Answer, format: Format) -> Response {
     let headers = [
         (header::CONTENT_TYPE, "application/json".to_owned()),
-        (header::ETAG, etag::of(&answer)),
+        (header::ETAG, format.etag(path, &answer)),
     ];
     (headers, json::encode_znode(path, zxid, answer)).into_response()
 }

@@ -1,8 +1,7 @@
 //! When a parent's ACL is certain, and what a child gets from it.
 
 use super::*;
-use crate::node::clients::heirs::Heir;
-use crate::service::acl::inheritance::{Parents, parents, resolve};
+use crate::node::clients::heirs::{Heir, lacks_parent, resolve};
 use crate::service::command::WriteRequest;
 
 /// A member with an open root and `/shared`, and a client that has logged in.
@@ -27,23 +26,18 @@ fn only_a_create_without_an_acl_inherits() {
 }
 
 #[test]
-fn a_parent_is_in_doubt_if_it_is_missing_or_open_for_a_client_with_credentials() {
-    use Parents::{Known, Missing, Open};
+fn a_parent_is_missing_unless_the_tree_or_the_transaction_has_it() {
     let (alone, _) = with_parents();
     let tree = alone.node().view().machine().tree();
     let child = |path| create(path, "");
-    for (ops, id, expected) in [
-        (vec![child("/a")], "ip:10.0.0.1", Known),
-        (vec![child("/a")], "sasl:ann", Open),
-        (vec![child("/a")], "super:", Open),
-        (vec![child("/shared/a")], "sasl:ann", Known),
-        (vec![child("/a/b"), child("/c")], "sasl:ann", Missing),
-        (vec![create("/a/b", OPEN)], "sasl:ann", Known),
-        (vec![create("/a", OPEN), child("/a/b")], "sasl:ann", Known),
-        (vec![sequential("/a"), child("/a/b")], "sasl:ann", Missing),
+    for (ops, expected) in [
+        (vec![child("/a"), child("/shared/a")], false),
+        (vec![child("/a/b"), child("/c")], true),
+        (vec![create("/a/b", OPEN)], false),
+        (vec![create("/a", OPEN), child("/a/b")], false),
+        (vec![sequential("/a"), child("/a/b")], true),
     ] {
-        let found = parents(&ops, &[identity(id)], tree);
-        assert!(found == expected, "{ops:?} by {id}");
+        assert_eq!(lacks_parent(&ops, tree), expected, "{ops:?}");
     }
 }
 
@@ -61,7 +55,8 @@ fn inherited_lists_count_towards_the_limit_unless_they_are_open() {
     let tree = alone.node().view().machine().tree();
     let is_refused = |room| {
         let mut ops = ["/a", "/shared/a", "/shared/b"].map(|path| create(path, ""));
-        resolve(&mut ops, &[], tree, room)
+        resolve(&mut ops, &[], tree, room);
+        WriteRequest::Multi(ops.into()).inherits()
     };
     let bytes = 2 * ("world".len() + "anyone".len());
     assert_eq!([bytes, bytes + 1].map(is_refused), [true, false]);
@@ -90,15 +85,15 @@ fn a_create_waits_for_exactly_what_may_change_its_parent() {
     let mut client = node.clients.conns.get(&conn).unwrap().clone();
     // This is write 5, and write 2 may change an ACL.
     client.acl_changed_by = 2;
-    for (path, applied, is_confirmed, needs_no_hold, is_released) in [
-        ("/shared/a", 1, true, false, false),
-        ("/shared/a", 2, false, true, true),
-        ("/shared/a", 3, false, true, true),
-        ("/a", 4, false, false, false),
-        ("/a", 2, true, false, true),
-        ("/missing/a", 4, false, false, false),
-        ("/missing/a", 3, true, false, false),
-        ("/missing/a", 4, true, false, true),
+    for (path, applied, is_confirmed, is_released) in [
+        ("/shared/a", 1, true, false),
+        ("/shared/a", 2, true, true),
+        ("/shared/a", 4, false, false),
+        ("/a", 4, false, false),
+        ("/a", 2, true, true),
+        ("/missing/a", 4, false, false),
+        ("/missing/a", 3, true, false),
+        ("/missing/a", 4, true, true),
     ] {
         client.applied = applied;
         let mut heir = Heir {
@@ -107,12 +102,11 @@ fn a_create_waits_for_exactly_what_may_change_its_parent() {
             after: 2,
             confirmation: 1,
         };
-        let found = (
-            client.can_inherit_now(&heir.request, node.view().machine().tree()),
-            heir.command((&mut client, 5), is_confirmed.into(), &node.replica)
-                .is_some(),
+        let command = heir.command((&client, 5), (is_confirmed.into(), 0), &node.replica);
+        assert_eq!(
+            command.is_some(),
+            is_released,
+            "{path} {applied} {is_confirmed}"
         );
-        let expected = (needs_no_hold, is_released);
-        assert_eq!(found, expected, "{path} {applied} {is_confirmed}");
     }
 }

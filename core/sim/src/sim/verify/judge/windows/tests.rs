@@ -93,7 +93,8 @@ impl Service {
     fn act(&mut self, op: &Op) -> Result<Response, Error> {
         let parent = op.path()[..op.path().rfind('/').unwrap_or(0)].to_owned();
         match op {
-            Op::CreateIfNotExists { .. }
+            Op::Require { .. }
+            | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => unreachable!("no extension is generated"),

@@ -9,6 +9,7 @@ use otterkeeper_api::znodes::GetQuery;
 use otterkeeper_node::request::{Error, List, Read, ReadKind, Reply, Request, Response as Answer};
 use tokio::time::{Instant, timeout_at};
 
+use super::etag::Format;
 use super::{changes, duration, etag, in_json, znode};
 use crate::api::elsewhere;
 use crate::api::http::arrival::Arrival;
@@ -135,21 +136,21 @@ impl Get {
     async fn answer(&self, freshness: Freshness) -> Result<Response, Refusal> {
         reserve_reply(&self.read).await?;
         let (path, is_raw) = (self.path.clone(), self.is_raw);
-        match self.read(freshness).await? {
-            Reading::Done(reply) if !is_long(&reply, is_raw) => respond(&path, reply, is_raw),
-            Reading::Done(reply) => {
-                let respond = move || respond(&path, reply, is_raw);
-                elsewhere(respond).await.ok_or_else(stopping)?
-            }
+        let (reading, format) = self.read(freshness).await?;
+        let respond = move |reply| respond(&path, reply, is_raw, format);
+        match reading {
+            Reading::Done(reply) if !is_long(&reply, is_raw) => respond(reply),
+            Reading::Done(reply) => elsewhere(move || respond(reply))
+                .await
+                .ok_or_else(stopping)?,
             // One job, so that only one list at a time exists as separate strings.
-            Reading::Long(build) => {
-                let respond = move || respond(&path, build(), is_raw);
-                elsewhere(respond).await.ok_or_else(stopping)?
-            }
+            Reading::Long(build) => elsewhere(move || respond(build()))
+                .await
+                .ok_or_else(stopping)?,
         }
     }
 
-    async fn read(&self, freshness: Freshness) -> Result<Reading, Refusal> {
+    async fn read(&self, freshness: Freshness) -> Result<(Reading, Format), Refusal> {
         let (caller, headers, read) =
             (self.caller.clone(), self.headers.clone(), self.read.clone());
         while_caller_waits(&self.site, async move |site, node| {
@@ -167,11 +168,13 @@ impl Get {
                     .sync()
                     .await?;
             }
-            Ok(match read {
+            let reading = match read {
                 Request::Read(read) => node.read(read, &caller.address, ids),
                 Request::List(list) => node.list(list, PAGE_BYTES, &caller.address, ids),
                 _ => unreachable!("`read_of` makes no other request"),
-            })
+            };
+            let has_conditions = node.with_view(|view| view.machine().has_conditions());
+            Ok((reading, Format::new(has_conditions)))
         })
         .await
     }
@@ -185,20 +188,20 @@ fn is_long(reply: &Reply, is_raw: bool) -> bool {
     }
 }
 
-fn respond(path: &str, reply: Reply, is_raw: bool) -> Result<Response, Refusal> {
+fn respond(path: &str, reply: Reply, is_raw: bool, format: Format) -> Result<Response, Refusal> {
     match reply.result {
         Err(error @ Error::NoNode) => {
             Ok(([(header::ETAG, etag::MISSING)], Refusal::of(error, path)).into_response())
         }
         Err(error) => Err(Refusal::of(error, path)),
-        Ok(Answer::Data { data, stat }) if is_raw => {
+        Ok(ref answer @ Answer::Data { ref data, .. }) if is_raw => {
             let headers = [
                 (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
                 (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
-                (header::ETAG, etag::of(&Answer::Stat(stat))),
+                (header::ETAG, format.etag(path, answer)),
             ];
-            Ok((headers, data.unwrap_or_default()).into_response())
+            Ok((headers, data.clone().unwrap_or_default()).into_response())
         }
-        Ok(answer) => Ok(in_json(path, reply.zxid, answer)),
+        Ok(answer) => Ok(in_json(path, reply.zxid, answer, format)),
     }
 }

@@ -1,31 +1,27 @@
 //! `PUT` and `DELETE /api/v1/znodes/app`.
 
+use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
+use std::sync::Arc;
 
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 use otterkeeper_api::znodes::{DeleteQuery, PutQuery};
-use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::Parents;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Expected, MAX_TTL_MS, Op, Reply, Response as Answer, Stat,
 };
 use otterkeeper_node::service::path;
 
-use super::etag::Condition;
-use super::{duration, in_json, znode};
+use super::etag::{Condition, Format, NO_ZNODE};
+use super::{duration, in_json, written_znode};
 use crate::api::http::arrival::Arrival;
 use crate::api::http::input::{Caller, Params};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
-use crate::api::http::v1::visit::Visit;
-
-const NO_ZNODE: Expected = Expected {
-    czxid: Index(u64::MAX),
-    pzxid: None,
-};
+use crate::api::http::v1::visit::{Visit, abandoned_write};
 
 struct Put {
     path: String,
@@ -44,7 +40,7 @@ pub(in crate::api::http) async fn put(
     headers: HeaderMap,
     data: Bytes,
 ) -> Result<Response, Refusal> {
-    let (path, condition) = (znode(path)?, Condition::of(&headers)?);
+    let (path, condition) = (written_znode(path)?, Condition::of(&headers)?);
     let longest = Duration::from_millis(MAX_TTL_MS);
     let ttl = query.ttl.map(|text| duration("ttl", &text, longest));
     let put = Put {
@@ -57,14 +53,15 @@ pub(in crate::api::http) async fn put(
         }),
     };
     let work = async move |visit: &mut Visit| put.store(visit).await;
-    let reply = writing(&site, &arrival, &headers, work).await?;
+    let (reply, format) = writing(&site, &arrival, &headers, work).await?;
     match reply.result {
         Ok(Answer::Created { stat, .. }) => {
-            let mut response = in_json(&path, reply.zxid, Answer::Stat(stat.unwrap_or_default()));
+            let stat = Answer::Stat(stat.unwrap_or_default());
+            let mut response = in_json(&path, reply.zxid, stat, format);
             *response.status_mut() = StatusCode::CREATED;
             Ok(response)
         }
-        Ok(answer) => Ok(in_json(&path, reply.zxid, answer)),
+        Ok(answer) => Ok(in_json(&path, reply.zxid, answer, format)),
         Err(error @ Error::NoNode) if !matches!(condition, Condition::Present(..)) => {
             let why = format!(
                 "{} does not exist: create it first, or add ?parents",
@@ -84,18 +81,18 @@ pub(in crate::api::http) async fn delete(
     Params(DeleteQuery {}): Params<DeleteQuery>,
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
-    let (path, condition) = (znode(path)?, Condition::of(&headers)?);
-    let (version, expected) = match condition {
-        Condition::None => (-1, None),
-        Condition::Present(version, expected) => (version, expected),
-        Condition::Absent => {
-            let why = "If-None-Match is not supported when deleting a znode";
-            return Err(Refusal::bad_request(why));
-        }
+    let (path, condition) = (written_znode(path)?, Condition::of(&headers)?);
+    if condition == Condition::Absent {
+        let why = "If-None-Match is not supported when deleting a znode";
+        return Err(Refusal::bad_request(why));
+    }
+    let target = path.clone();
+    let work = async move |visit: &mut Visit| {
+        let (version, expected) = condition.demands(visit, &target).await?;
+        visit.write(Op::delete(target, version), expected).await
     };
-    let delete = Op::delete(path.clone(), version);
-    let work = async move |visit: &mut Visit| visit.write(delete, expected).await;
-    match writing(&site, &arrival, &headers, work).await?.result {
+    let (reply, _) = writing(&site, &arrival, &headers, work).await?;
+    match reply.result {
         Ok(_) => Ok(StatusCode::NO_CONTENT),
         Err(error) => Err(refused(error, &path, condition)),
     }
@@ -144,10 +141,7 @@ impl Put {
 
     /// Also returns whether the write has failed only because another client has deleted the znode.
     async fn replace(&self, visit: &mut Visit) -> Result<(Reply, bool), Refusal> {
-        let (version, named) = match self.condition {
-            Condition::Present(version, expected) => (version, expected),
-            Condition::None | Condition::Absent => (-1, None),
-        };
+        let (version, named) = self.condition.demands(visit, &self.path).await?;
         let found = match self.ttl {
             Some(ttl) => look_for_ttl(visit, &self.path, ttl, named.is_some()).await?,
             None => None,
@@ -222,11 +216,8 @@ fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
     ) {
         refusal.code = StatusCode::PRECONDITION_FAILED;
     }
-    if matches!(
-        (condition, error),
-        (Condition::Present(_, Some(_)), Error::BadVersion)
-    ) {
-        refusal.message = format!("{path} has changed since it had this ETag");
+    if condition.has_etag() && error == Error::BadVersion {
+        refusal.message = format!("{path} does not have this ETag: read it again");
     }
     refusal
 }
@@ -237,10 +228,21 @@ async fn writing(
     arrival: &Arrival,
     headers: &HeaderMap,
     work: impl AsyncFnOnce(&mut Visit) -> Result<Reply, Refusal> + Send + 'static,
-) -> Result<Reply, Refusal> {
+) -> Result<(Reply, Format), Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
-    on_node(site, async move |_, node| {
-        work(&mut Visit::open(node, caller).await?).await
+    let is_running = Arc::new(AtomicBool::new(false));
+    let running = Arc::clone(&is_running);
+    let outcome = on_node(site, async move |_, node| {
+        let mut visit = Visit::open(node, caller).await?;
+        running.store(true, Ordering::Release);
+        let reply = work(&mut visit).await;
+        running.store(false, Ordering::Release);
+        Ok((reply?, Format::new(visit.has_conditions())))
     })
-    .await
+    .await;
+    // A stopping server has dropped the work.
+    if is_running.load(Ordering::Acquire) {
+        return Err(abandoned_write().await);
+    }
+    outcome
 }
