@@ -9,6 +9,7 @@ mod judge;
 pub(crate) mod links;
 mod locks;
 mod machines;
+mod order;
 mod power;
 mod strike;
 mod watches;
@@ -27,7 +28,7 @@ use std::{env, fs};
 use futures_util::future::join_all;
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_tests::credentials::LOGIN;
-use otterkeeper_tests::process::{Cluster, skip};
+use otterkeeper_tests::process::{Cluster, binary, skip};
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Acls, Client, CreateMode};
 
@@ -44,8 +45,7 @@ const ROUND: u64 = 60;
 /// A snapshot every second or so, and a log so short that a member which was away needs one.
 const FREQUENT_SNAPSHOTS: &str = "compact-entries = 400\nkeep-entries = 50\ncompact-bytes = 20000";
 /// What the clients do.
-const WORK: [Work; 13] = [
-    Work::Registers,
+const WORK: [Work; 18] = [
     Work::Registers,
     Work::Registers,
     Work::Registers,
@@ -58,6 +58,12 @@ const WORK: [Work; 13] = [
     Work::OurWrites,
     Work::OurWatch,
     Work::OurJobs,
+    Work::OurRegisters,
+    Work::OurAcls,
+    Work::OurHeirs,
+    Work::HttpRegisters,
+    Work::HttpRegisters,
+    Work::HttpRegisters,
 ];
 
 /// What happened in all rounds.
@@ -69,6 +75,10 @@ struct Sums {
     unknown: u64,
     events: usize,
     jobs: usize,
+    /// Writes with an `mzxid` as their condition, inherited ACLs, and writes that got 503.
+    guarded: usize,
+    inherited: usize,
+    given_up: usize,
     sessions: u64,
     /// How often kazoo's lock changed hands, and how often the machine starved those clients.
     handovers: u64,
@@ -92,9 +102,41 @@ fn what_clients_are_told_is_true() {
 }
 
 #[test]
+#[ignore = "needs the last release: cargo xtask test full"]
+fn a_cluster_rolls_from_the_release_and_is_raised_amid_faults() {
+    let Some(release) = env::var_os("OTTERKEEPER_RELEASE") else {
+        return skip("OTTERKEEPER_RELEASE is not set");
+    };
+    let machines = Arc::new(Machines::start(release.as_ref(), 3, FREQUENT_SNAPSHOTS));
+    let (history, seed) = (History::begin(), setting("SEED", 1));
+    let contenders = Mutex::new(Contenders::start(&machines.cluster(), &history));
+    // Processes and links fail, but nobody changes the members during an upgrade.
+    let decks = &mut Deck::all(seed, None)[..2];
+    let (mut raised, mut sums) = (0, Sums::default());
+    let notes = under_load(&machines, &history, seed, || {
+        scope(|scope| {
+            scope.spawn(|| strike_for(15, &machines, decks, &contenders, &history, &mut sums));
+            machines.upgrade(binary(), Duration::from_secs(3));
+            raised = history.now();
+        });
+        let end = history.now() / 1_000_000 + 12;
+        strike_for(end, &machines, decks, &contenders, &history, &mut sums);
+    });
+    let locks = contenders
+        .into_inner()
+        .expect("no fault has failed")
+        .finish();
+    sums.add(&notes);
+    println!("* raised after {} ms: {sums:?}", raised / 1_000);
+    let mut wrong = verdict(&machines, notes, raised);
+    wrong.extend(locks.judge(history.now() / 1_000_000));
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
 #[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_sync_that_does_nothing_is_caught() {
-    let machines = Arc::new(Machines::start(3, ""));
+    let machines = Arc::new(Machines::start(binary(), 3, ""));
     if !machines.can_fail(Part::Disk) {
         return skip("OTTERKEEPER_BAD_DISK is not set");
     }
@@ -110,7 +152,7 @@ fn a_sync_that_does_nothing_is_caught() {
             machines.run(member);
         }
     });
-    let wrong = verdict(&machines, notes);
+    let wrong = verdict(&machines, notes, 0);
     assert!(
         wrong.iter().any(|text| text.contains("is lost")),
         "{wrong:?}"
@@ -119,10 +161,14 @@ fn a_sync_that_does_nothing_is_caught() {
 
 /// Runs a cluster for some seconds, in rounds that are judged one by one.
 fn torment(members: usize, seconds: u64, seed: u64, decks: &mut [Deck]) {
-    let machines = Arc::new(Machines::start(members, FREQUENT_SNAPSHOTS));
+    let machines = Arc::new(Machines::start(binary(), members, FREQUENT_SNAPSHOTS));
     let before = memory(&machines.cluster());
     let (begun, mut sums) = (Instant::now(), Sums::default());
-    let had_work = |sums: &Sums| sums.replies > 1_000 && sums.events > 100 && sums.jobs > 0;
+    let had_work = |sums: &Sums| {
+        sums.replies > 1_000
+            && sums.events > 100
+            && sums.jobs.min(sums.guarded).min(sums.inherited) > 0
+    };
     let left = |sums: &Sums| match seconds.saturating_sub(begun.elapsed().as_secs()) {
         // A slow machine may need further rounds for the same amount of work.
         0 if !had_work(sums) && sums.rounds < 3 => seconds,
@@ -142,7 +188,7 @@ fn torment(members: usize, seconds: u64, seed: u64, decks: &mut [Deck]) {
         sums.handovers += locks.handovers();
         sums.freezes += locks.freezes();
 
-        let mut wrong = verdict(&machines, notes);
+        let mut wrong = verdict(&machines, notes, 0);
         wrong.extend(locks.judge(length));
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/nemesis");
         let picture = folder.join(format!("{members}-{seed}.html"));
@@ -245,6 +291,7 @@ fn under_load(
             rng: Rng::stream(seed, number),
             notes: Notes::default(),
             written: 0,
+            last_read: None,
         };
         (worker, work)
     };
@@ -264,13 +311,13 @@ fn under_load(
 }
 
 /// Everything that is wrong with what the clients were told, and with what is left.
-fn verdict(machines: &Machines, notes: Vec<Notes>) -> Vec<String> {
+fn verdict(machines: &Machines, notes: Vec<Notes>, raised: u64) -> Vec<String> {
     let remains = runtime().block_on(async {
         let client = connect(machines).await;
         judge::wait_for_no_leftovers(&client).await;
         judge::remains(&client).await
     });
-    let mut wrong = judge::judge(notes, &remains);
+    let mut wrong = judge::judge(notes, remains, raised);
     if !judge::have_equal_trees(&machines.cluster()) {
         wrong.push("the members have different trees".into());
     }
@@ -289,6 +336,14 @@ impl Sums {
                 .map(|stretch| stretch.events.len())
                 .sum::<usize>();
             self.jobs += notes.held.len();
+            self.guarded += notes.order.guarded.len();
+            self.inherited += notes.order.heirs.len();
+            self.given_up += notes
+                .order
+                .given_up
+                .iter()
+                .filter(|write| write.may_have_run)
+                .count();
             self.sessions += notes.sessions;
         }
     }

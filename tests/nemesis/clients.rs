@@ -1,22 +1,26 @@
 //! The clients of the cluster: each one does its work again and again, and records the replies.
 //! `judge` checks those records.
 
+mod acls;
+mod http;
 mod ours;
+mod registers;
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::sync::Arc;
 
 use otterkeeper_core::base::rng::Rng;
-use otterkeeper_core::sim::linearizability::{Cell, Operation, Outcome, Reason, Step};
 use tokio::time::{sleep, timeout};
 use zookeeper_client::{
     Acls, AddWatchMode, Client, CreateMode, CreateOptions, Error, EventType, LockOptions,
-    LockPrefix, Stat,
+    LockPrefix,
 };
 
+use self::registers::{Call, Shown};
 use super::history::{Colour, History};
 use super::machines::Machines;
+use super::order::{Order, Register};
 use super::watches::{Change, Stretch, WATCHED};
 use crate::zookeeper::foreign::secured;
 
@@ -24,7 +28,8 @@ const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyo
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
 const ITEM: CreateOptions<'static> = CreateMode::PersistentSequential.with_acls(Acls::anyone_all());
 /// The parents of everything that the clients create.
-pub(super) const PARENTS: [&str; 8] = [
+pub(super) const PARENTS: [&str; 9] = [
+    acls::PARENT,
     "/registers",
     "/queue",
     "/lock",
@@ -34,19 +39,9 @@ pub(super) const PARENTS: [&str; 8] = [
     "/jobs",
     "/jobs/entries",
 ];
-/// New registers replace the old ones after this time, so that their histories stay short.
-const PERIOD_US: u64 = 2_000_000;
-const REGISTERS: u64 = 3;
 const SESSION: Duration = Duration::from_secs(6);
 /// Every request ends in this time, because faults are shorter, and sessions expire sooner.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(45);
-
-/// A request about a register.
-pub(super) struct Call {
-    /// The period and the number of the register.
-    pub(super) register: (u64, u64),
-    pub(super) operation: Operation,
-}
 
 /// An item of the queue that a client has put there.
 pub(super) struct Item {
@@ -66,6 +61,7 @@ pub(super) struct Held {
 #[derive(Default)]
 pub(super) struct Notes {
     pub(super) calls: Vec<Call>,
+    pub(super) order: Order,
     pub(super) put: Vec<Item>,
     /// The items that this client has taken, and those that it may have taken.
     pub(super) taken: Vec<String>,
@@ -97,6 +93,10 @@ pub(super) enum Work {
     OurWrites,
     OurWatch,
     OurJobs,
+    OurRegisters,
+    OurAcls,
+    OurHeirs,
+    HttpRegisters,
 }
 
 pub(super) struct Worker {
@@ -107,15 +107,24 @@ pub(super) struct Worker {
     pub(super) rng: Rng,
     pub(super) notes: Notes,
     pub(super) written: u64,
+    /// What its last request has read, if that was a read.
+    pub(super) last_read: Option<(Register, Shown)>,
 }
 
 impl Worker {
     /// Works until it is told to stop, with a new session whenever the last one has expired.
     pub(super) async fn run(mut self, work: Work) -> Notes {
-        if matches!(work, Work::OurWrites | Work::OurWatch | Work::OurJobs) {
-            self.run_ours(work).await;
-            return self.notes;
+        match work {
+            Work::Registers | Work::Queue | Work::Lock | Work::Watch => {
+                self.run_zookeeper(work).await
+            }
+            Work::HttpRegisters => self.run_http().await,
+            _ => self.run_ours(work).await,
         }
+        self.notes
+    }
+
+    async fn run_zookeeper(&mut self, work: Work) {
         while !self.must_stop() {
             let connector = secured(&self.machines.credentials).with_session_timeout(SESSION);
             let Ok(client) = connector.secure_connect(&self.machines.zk.join(",")).await else {
@@ -131,7 +140,6 @@ impl Worker {
                 _ => self.work(&client, work).await,
             }
         }
-        self.notes
     }
 
     fn must_stop(&self) -> bool {
@@ -152,7 +160,7 @@ impl Worker {
             let called = self.history.now();
             let request = async {
                 match work {
-                    Work::Registers => self.use_register(client, called).await,
+                    Work::Registers => self.use_register(client).await,
                     Work::Queue => self.use_queue(client, called).await,
                     _ => self.count(client).await,
                 }
@@ -174,92 +182,6 @@ impl Worker {
             }
             sleep(Duration::from_micros(self.rng.between(500, 5_000))).await;
         }
-    }
-
-    /// Reads or changes a register.
-    async fn use_register(&mut self, client: &Client, called: u64) -> Done {
-        let register = (called / PERIOD_US, self.rng.below(REGISTERS));
-        let path = format!("/registers/{}-{}", register.0, register.1);
-        self.written += 1;
-        let value = self.number << 32 | self.written;
-        let key = 0;
-        let (step, result) = match self.rng.below(10) {
-            0..4 => return self.read_register(client, called, register, &path).await,
-            4..6 => {
-                let data = value.to_string();
-                let result = client.create(&path, data.as_bytes(), &OPEN).await;
-                let step = Step::Create {
-                    key,
-                    value,
-                    mortal: false,
-                };
-                (step, result.map(|(stat, _)| Some(stat)))
-            }
-            6..9 => {
-                let version = self.rng.chance(300).then(|| self.rng.below(4));
-                let expected = version.map(|version| version as i32);
-                let data = value.to_string();
-                let result = client.set_data(&path, data.as_bytes(), expected).await;
-                let then = result.as_ref().ok().map(|stat| stat.version as u64);
-                let step = Step::Set {
-                    key,
-                    value,
-                    version,
-                    then,
-                };
-                (step, result.map(Some))
-            }
-            _ => {
-                let result = client.delete(&path, None).await;
-                (Step::Delete { key, version: None }, result.map(|()| None))
-            }
-        };
-        let (what, colour) = outcome(step, &result);
-        let text = format!("{path} {step:?}: {}", describe(&result));
-        let returned = self.history.now();
-        let operation = Operation {
-            called,
-            returned,
-            what,
-        };
-        self.notes.calls.push(Call {
-            register,
-            operation,
-        });
-        match result {
-            Err(error @ Error::SessionExpired) => Err(error),
-            _ => Ok((colour, text)),
-        }
-    }
-
-    /// A linearizable read.
-    async fn read_register(
-        &mut self,
-        client: &Client,
-        called: u64,
-        register: (u64, u64),
-        path: &str,
-    ) -> Done {
-        client.sync(path).await?;
-        let seen = match client.get_data(path).await {
-            Ok((data, stat)) => Some(Cell {
-                value: String::from_utf8_lossy(&data).parse().unwrap_or(0),
-                version: stat.version as u64,
-                mortal: false,
-            }),
-            Err(Error::NoNode) => None,
-            Err(error) => return Err(error),
-        };
-        let operation = Operation {
-            called,
-            returned: self.history.now(),
-            what: Outcome::Read { key: 0, seen },
-        };
-        self.notes.calls.push(Call {
-            register,
-            operation,
-        });
-        Ok((Colour::Read, format!("{path} holds {seen:?}")))
     }
 
     /// Puts an item into the queue, or takes one.
@@ -343,27 +265,3 @@ impl Worker {
 
 /// How a request ended, for the picture. An error means that there was no reply.
 type Done = Result<(Colour, String), Error>;
-
-/// What a result says of a step.
-fn outcome(step: Step, result: &Result<Option<Stat>, Error>) -> (Outcome, Colour) {
-    let why = match result {
-        Ok(_) => return (Outcome::Done(vec![step]), Colour::Done),
-        Err(Error::NoNode) => Reason::Absent,
-        Err(Error::NodeExists) => Reason::There,
-        Err(Error::BadVersion) => Reason::Version,
-        Err(_) => return (Outcome::Unknown(vec![step]), Colour::Unknown),
-    };
-    let refused = Outcome::Refused {
-        steps: vec![step],
-        at: 0,
-        why,
-    };
-    (refused, Colour::Refused)
-}
-
-fn describe(result: &Result<Option<Stat>, Error>) -> String {
-    match result {
-        Ok(_) => "done".into(),
-        Err(error) => error.to_string(),
-    }
-}

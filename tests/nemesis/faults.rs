@@ -25,6 +25,8 @@ pub(super) enum Fault {
     Isolate,
     /// A member's outgoing messages are lost, but it still receives.
     Mute,
+    /// A member's outgoing messages arrive late, often after its clients have given up.
+    Stall,
     /// A member's incoming messages are lost, but it can still send.
     Deafen,
     /// Two halves reach each other through one member alone.
@@ -82,7 +84,7 @@ const PROCESSES: &[Fault] = &[
     FailingDisk,
     Renew,
 ];
-const LINKS: &[Fault] = &[Isolate, Mute, Deafen, Bridge, Flap, SlowLinks];
+const LINKS: &[Fault] = &[Isolate, Mute, Stall, Deafen, Bridge, Flap, SlowLinks];
 /// An operator replaces one member at a time, and the lock has one holder, so these take turns.
 const MEMBERS: &[Fault] = &[
     Damage,

@@ -8,6 +8,7 @@ use serde_json::Value;
 use zookeeper_client::Client;
 
 use super::clients::Notes;
+use super::order::{Order, Stored};
 use super::watches;
 
 /// More placements than the history of one register needs.
@@ -19,13 +20,19 @@ pub(super) struct Remains {
     items: BTreeSet<String>,
     jobs: BTreeSet<String>,
     count: u64,
+    /// The registers. A late write shows only here, because nobody reads an old one.
+    order: Order,
 }
 
-/// Returns all violations.
-pub(super) fn judge(mut notes: Vec<Notes>, remains: &Remains) -> Vec<String> {
+/// Returns all violations. Every member has had feature level 7 since `raised`.
+pub(super) fn judge(mut notes: Vec<Notes>, mut remains: Remains, raised: u64) -> Vec<String> {
     let changes = Vec::from_iter(notes.iter().flat_map(|notes| notes.changes.clone()));
     let stretches = Vec::from_iter(notes.iter_mut().flat_map(|notes| notes.stretches.drain(..)));
     let mut wrong = watches::judge(&changes, &stretches);
+    notes
+        .iter_mut()
+        .for_each(|notes| remains.order.append(&mut notes.order));
+    wrong.extend(remains.order.judge(raised));
     wrong.extend(judge_jobs(&notes, &remains.jobs));
     let (left, count) = (&remains.items, remains.count);
     let mut registers: BTreeMap<(u64, u64), Vec<Operation>> = BTreeMap::new();
@@ -130,7 +137,23 @@ pub(super) async fn remains(client: &Client) -> Remains {
     for name in children(client, "/jobs/entries").await {
         jobs.extend(text(&format!("/jobs/entries/{name}")).await);
     }
+    let mut order = Order::default();
+    for name in children(client, "/registers").await {
+        let (data, stat) = client
+            .get_data(&format!("/registers/{name}"))
+            .await
+            .expect("it was listed");
+        let number = |text: &str| text.parse().expect("clients write numbers");
+        let (period, register) = name.split_once('-').expect("clients chose the name");
+        order.stored.push(Stored {
+            register: (number(period), number(register)),
+            value: number(&String::from_utf8_lossy(&data)),
+            mzxid: stat.mzxid as u64,
+            written_after: None,
+        });
+    }
     Remains {
+        order,
         items: children(client, "/queue").await,
         jobs,
         count: text("/counter")
@@ -199,10 +222,11 @@ fn what_cannot_be_true_is_noticed() {
     };
     let wrong = judge(
         vec![notes],
-        &Remains {
+        Remains {
             count: 2,
             ..Remains::default()
         },
+        0,
     );
     let expected = [
         "token 7",

@@ -2,12 +2,16 @@
 //! once, and each claims the members whose processes it touches.
 
 use core::sync::atomic::{AtomicBool, Ordering};
-use std::path::PathBuf;
+use core::time::Duration;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::sleep;
 use std::{env, fs};
 
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, http, wait_until, word};
+use serde_json::Value;
 
 use super::links::Links;
 use super::power;
@@ -47,9 +51,10 @@ impl Drop for Claim<'_> {
 
 impl Machines {
     /// Starts a secure cluster with these settings, whose members reach each other through `Links`.
-    pub(super) fn start(members: usize, settings: &str) -> Self {
+    pub(super) fn start(server: &Path, members: usize, settings: &str) -> Self {
         let settings = format!("enforce-auth = ['sasl', 'digest']\n{settings}");
         let mut cluster = Cluster::prepare_secure(members, &settings);
+        cluster.set_binary(server);
         cluster.use_default_timers();
         let all = || (0..members).map(|number| cluster.member(number));
         let http = Vec::from_iter(all().map(|member| member.http.clone()));
@@ -163,6 +168,32 @@ impl Machines {
             health,
             Option::is_some,
         );
+    }
+
+    /// Restarts each member in turn as this server, and raises the feature level.
+    pub(super) fn upgrade(&self, server: &Path, pause: Duration) {
+        for member in 0..self.count() {
+            sleep(pause);
+            let _claim = self.claim(member);
+            self.cluster().set_binary(server);
+            self.cluster().stop(member);
+            self.run(member);
+        }
+        sleep(pause);
+        let raise = || {
+            self.credentials
+                .run(&self.http.join(","), &["cluster", "raise-level"])
+        };
+        wait_until("the level is raised", raise, |(is_done, _)| *is_done);
+        for address in &self.http {
+            let level = || {
+                let (_, status) = http(address, "GET", "/api/v1/status")?;
+                serde_json::from_str::<Value>(&status).ok()?["feature_level"].as_u64()
+            };
+            wait_until("the member has the level", level, |level| {
+                *level == Some(FEATURE_LEVEL.into())
+            });
+        }
     }
 
     pub(super) fn kill(&self, member: usize) {

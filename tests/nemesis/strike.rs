@@ -34,6 +34,10 @@ impl<'a> Strike<'a> {
         match fault {
             Fault::Isolate => self.for_a_while(links.isolate(member)),
             Fault::Mute => self.for_a_while(links.cut(|from, _| from == member)),
+            Fault::Stall => {
+                let _cuts = links.cut(|from, _| from == member);
+                self.wait(3_000, 12_000);
+            }
             Fault::Deafen => self.for_a_while(links.cut(|_, to| to == member)),
             Fault::Bridge => {
                 // Assign the other members to the halves alternately, so that neither half is

@@ -4,11 +4,15 @@
 use core::time::Duration;
 
 use futures_util::future::join_all;
-use otterkeeper_client::request::{Acl, WatchMode};
-use otterkeeper_client::{Client, ConnectOptions, CreateMode, SessionEvent};
+use otterkeeper_client::request::{
+    Acl, Condition, Error, Op, Read, ReadKind, Request, Response, WatchMode,
+};
+use otterkeeper_client::{Client, ConnectOptions, CreateMode, SessionEvent, Zxid};
+use otterkeeper_core::sim::linearizability::Reason;
 use otterkeeper_tests::credentials::LOGIN;
 use tokio::time::{sleep, timeout};
 
+use super::registers::{self, Action, Answer, Shown, value_of};
 use super::{Held, SESSION, Work, Worker};
 use crate::nemesis::history::Colour;
 use crate::nemesis::watches::{Stretch, WATCHED};
@@ -26,6 +30,9 @@ impl Worker {
         match work {
             Work::OurWrites => self.write(&client).await,
             Work::OurWatch => self.watch_ours(&client).await,
+            Work::OurRegisters => self.use_registers(&client).await,
+            Work::OurAcls => self.change_acls(&client).await,
+            Work::OurHeirs => self.inherit(&client).await,
             _ => {
                 let consumers = (0..CONSUMERS).map(|_| self.consume(&client));
                 let held = join_all(consumers).await;
@@ -72,6 +79,16 @@ impl Worker {
                 self.notes.jobs.extend(created.await.ok().map(|_| job));
             }
             sleep(Duration::from_micros(self.rng.between(2_000, 10_000))).await;
+        }
+    }
+
+    async fn use_registers(&mut self, client: &Client) {
+        while !self.must_stop() {
+            let (called, request) = (self.history.now(), self.draw_request(true));
+            let answer = call_register(client, &request).await;
+            let (colour, text) = self.note_answer(&request, &answer);
+            self.note_call(called, colour, &text);
+            sleep(Duration::from_micros(self.rng.between(500, 5_000))).await;
         }
     }
 
@@ -136,4 +153,55 @@ impl Worker {
             sleep(LOOK_EVERY).await;
         }
     }
+}
+
+async fn call_register(client: &Client, call: &registers::Request) -> Answer {
+    let (path, data) = (call.path(), Some(call.value.to_string().into()));
+    let request = match &call.action {
+        Action::Read => Request::Latest(Read::new(ReadKind::Data, &path)),
+        Action::Create => {
+            let (acl, mode) = (vec![Acl::open()], CreateMode::Persistent);
+            Request::Write(Op::Create {
+                path,
+                data,
+                acl,
+                mode,
+                stat: true,
+            })
+        }
+        Action::Set { version } => Request::Write(Op::set_data(
+            path,
+            data,
+            version.map_or(-1, |version| version as i32),
+        )),
+        Action::Replace(read) => {
+            Op::set_data(path, data, -1).only_if(Condition::Mzxid(Zxid(read.mzxid)))
+        }
+        Action::Delete => Request::Write(Op::delete(path, -1)),
+    };
+    // As our own tools do, so that this also runs below feature level 7.
+    let Ok(reply) = client.call_approximating(request).await else {
+        return Answer::Unknown;
+    };
+    let (value, stat) = match reply.result.and_then(Response::into_last) {
+        Ok(Response::Data { data, stat }) => (value_of(&data.unwrap_or_default()), stat),
+        Ok(
+            Response::Stat(stat)
+            | Response::Created {
+                stat: Some(stat), ..
+            },
+        ) => (call.value, stat),
+        Ok(_) => return Answer::Done(None),
+        Err(Error::NoNode) => return Answer::Refused(Reason::Absent),
+        Err(Error::NodeExists) => return Answer::Refused(Reason::There),
+        Err(Error::BadVersion) => return Answer::Refused(Reason::Version),
+        Err(_) => return Answer::Unknown,
+    };
+    let (version, mzxid, etag) = (stat.version as u64, stat.mzxid.0, String::new());
+    Answer::Done(Some(Shown {
+        value,
+        version,
+        mzxid,
+        etag,
+    }))
 }

@@ -20,7 +20,9 @@ pub(super) fn more_processes(run: &Run) -> Result<()> {
 }
 
 pub(super) fn nemesis(run: &Run) -> Result<()> {
-    run_with(run, filters::NEMESIS, nemesis_environment()?)
+    let mut environment = nemesis_environment()?;
+    environment.push(("OTTERKEEPER_RELEASE", run.builds.last_release()?.to_owned()));
+    run_with(run, filters::NEMESIS, environment)
 }
 
 pub(super) fn rollout(run: &Run) -> Result<()> {
