@@ -45,7 +45,7 @@ const ROUND: u64 = 60;
 /// A snapshot every second or so, and a log so short that a member which was away needs one.
 const FREQUENT_SNAPSHOTS: &str = "compact-entries = 400\nkeep-entries = 50\ncompact-bytes = 20000";
 /// What the clients do.
-const WORK: [Work; 18] = [
+const WORK: [Work; 20] = [
     Work::Registers,
     Work::Registers,
     Work::Registers,
@@ -63,7 +63,9 @@ const WORK: [Work; 18] = [
     Work::OurHeirs,
     Work::HttpRegisters,
     Work::HttpRegisters,
-    Work::HttpRegisters,
+    Work::HttpWrites,
+    Work::HttpWrites,
+    Work::HttpWrites,
 ];
 
 /// What happened in all rounds.
@@ -127,6 +129,7 @@ fn a_cluster_rolls_from_the_release_and_is_raised_amid_faults() {
         .expect("no fault has failed")
         .finish();
     sums.add(&notes);
+    sums.handovers = locks.handovers();
     println!("* raised after {} ms: {sums:?}", raised / 1_000);
     let mut wrong = verdict(&machines, notes, raised);
     wrong.extend(locks.judge(history.now() / 1_000_000));

@@ -97,6 +97,7 @@ pub(super) enum Work {
     OurAcls,
     OurHeirs,
     HttpRegisters,
+    HttpWrites,
 }
 
 pub(super) struct Worker {
@@ -118,7 +119,8 @@ impl Worker {
             Work::Registers | Work::Queue | Work::Lock | Work::Watch => {
                 self.run_zookeeper(work).await
             }
-            Work::HttpRegisters => self.run_http().await,
+            Work::HttpRegisters => self.use_registers_over_http().await,
+            Work::HttpWrites => self.write_over_http().await,
             _ => self.run_ours(work).await,
         }
         self.notes

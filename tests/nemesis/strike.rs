@@ -36,7 +36,12 @@ impl<'a> Strike<'a> {
             Fault::Mute => self.for_a_while(links.cut(|from, _| from == member)),
             Fault::Stall => {
                 let _cuts = links.cut(|from, _| from == member);
-                self.wait(3_000, 12_000);
+                // A link survives about 3 s, and a write over HTTP is given up after 10 s.
+                if self.rng.chance(750) {
+                    self.wait(1_500, 2_800);
+                } else {
+                    self.wait(10_500, 11_500);
+                }
             }
             Fault::Deafen => self.for_a_while(links.cut(|_, to| to == member)),
             Fault::Bridge => {

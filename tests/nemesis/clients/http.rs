@@ -12,18 +12,36 @@ use super::Worker;
 use super::registers::{Action, Answer, Request, Shown, value_of};
 
 impl Worker {
-    /// Uses the registers until it is told to stop. Each request goes to the same member first.
-    pub(super) async fn run_http(&mut self) {
-        let home = self.number as usize;
+    /// Uses the shared registers at any member, until it is told to stop.
+    pub(super) async fn use_registers_over_http(&mut self) {
         while !self.must_stop() {
-            let request = self.draw_request(true);
-            let answer = self.call_register(home, &request).await;
-            if matches!(answer, Answer::GivenUp | Answer::Unknown) {
-                let retry = self.request(request.register, Action::Set { version: None });
-                self.call_register(home + 1, &retry).await;
-            }
+            let (member, request) = (self.rng.below(15) as usize, self.draw_request(true));
+            self.call_with_retry(member, &request).await;
             sleep(Duration::from_millis(self.rng.between(10, 50))).await;
         }
+    }
+
+    /// Only writes, and to one member, so that a stall of that member always catches a write.
+    pub(super) async fn write_over_http(&mut self) {
+        while !self.must_stop() {
+            for action in [Action::Set { version: None }, Action::Create] {
+                let request = self.request(self.own_register(), action);
+                let answer = self.call_with_retry(self.number as usize, &request).await;
+                if !matches!(answer, Answer::Refused(Reason::Absent)) {
+                    break;
+                }
+            }
+            sleep(Duration::from_millis(self.rng.between(50, 150))).await;
+        }
+    }
+
+    async fn call_with_retry(&mut self, member: usize, request: &Request) -> Answer {
+        let answer = self.call_register(member, request).await;
+        if matches!(answer, Answer::GivenUp | Answer::Unknown) {
+            let retry = self.request(request.register, Action::Set { version: None });
+            self.call_register(member + 1, &retry).await;
+        }
+        answer
     }
 
     async fn call_register(&mut self, member: usize, request: &Request) -> Answer {

@@ -136,6 +136,11 @@ impl Worker {
         self.request(register, action)
     }
 
+    /// A register that no other client uses.
+    pub(super) fn own_register(&self) -> Register {
+        (self.history.now() / PERIOD_US, REGISTERS + self.number)
+    }
+
     pub(super) fn request(&mut self, register: Register, action: Action) -> Request {
         self.written += 1;
         let (value, called) = (self.number << 32 | self.written, self.history.now());
