@@ -29,7 +29,7 @@ use crate::config::Flaw;
 use crate::node::View;
 use crate::recipe::group::GroupMember;
 use crate::recipe::{self, RecipeKind, RecipeOutput, RecipeStatus};
-use crate::request::{ReplyCache, Request};
+use crate::request::{Op, ReplyCache, Request};
 use crate::sim::cow_vec::CowVec;
 use crate::sim::event::{Call, CallEnd, ClientEvent};
 use crate::sim::verify::oracle::{Oracle, Verdict};
@@ -418,7 +418,13 @@ impl Client {
         Input::Call { id, request }
     }
 
-    fn new_recipe_call(&mut self, request: Request) -> Input {
+    fn new_recipe_call(&mut self, mut request: Request) -> Input {
+        if Flaw::VerdictByName.is(self.flaw) {
+            for op in request.ops_mut().iter_mut().filter(|op| op.is_condition()) {
+                let (path, version) = (op.path().into(), -1);
+                *op = Op::Check { path, version };
+            }
+        }
         let call = self.new_call(request);
         if !Flaw::ThrottlingEndsRecipe.is(self.flaw) {
             self.recipe_calls.push(self.last_call);
