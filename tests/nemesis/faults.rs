@@ -25,7 +25,7 @@ pub(super) enum Fault {
     Isolate,
     /// A member's outgoing messages are lost, but it still receives.
     Mute,
-    /// A member's outgoing messages arrive late, often after its clients have given up.
+    /// A member's links hold back everything until its clients give up, and then deliver it.
     Stall,
     /// A member's incoming messages are lost, but it can still send.
     Deafen,

@@ -35,7 +35,7 @@ impl<'a> Strike<'a> {
             Fault::Isolate => self.for_a_while(links.isolate(member)),
             Fault::Mute => self.for_a_while(links.cut(|from, _| from == member)),
             Fault::Stall => {
-                let _cuts = links.cut(|from, _| from == member);
+                let _cuts = links.isolate(member);
                 // A link survives about 3 s, and a write over HTTP is given up after 10 s.
                 if self.rng.chance(750) {
                     self.wait(1_500, 2_800);
