@@ -3,22 +3,20 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
-use futures_util::{FutureExt, SinkExt, StreamExt};
 use otterkeeper_client::internal::{Assembler, EARLY_PING, EMPTY_PART};
 use otterkeeper_client::{Client, ConnectOptions, CreateMode, Events, SessionEvent};
 use otterkeeper_core::base::id::{Index, SessionId};
 use otterkeeper_core::request::{Connect, Read, ReadKind, Request};
 use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, encode_client};
-use otterkeeper_tests::process::{Cluster, metric, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, Socket, metric, narrow, otterkeeper, wait_until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
-use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::{WebSocketStream, client_async};
 
 /// That leaves room for four replies.
 const BUDGET: &str = "--memory-bytes=128MiB";
@@ -48,13 +46,6 @@ fn data() -> Vec<u8> {
     (b'a'..=b'w').cycle().take(LARGE).collect()
 }
 
-/// A small receive buffer leaves a backlog at the server, as a real link does.
-async fn connect_narrowly(server: &str) -> TcpStream {
-    let socket = TcpSocket::new_v4().unwrap();
-    socket.set_recv_buffer_size(32 << 10).unwrap();
-    socket.connect(server.parse().unwrap()).await.unwrap()
-}
-
 /// A link on which all connections take turns to receive.
 #[derive(Clone)]
 struct Link {
@@ -77,7 +68,9 @@ impl Link {
         let (link, server) = (self.clone(), server.to_owned());
         tokio::spawn(async move {
             while let Ok((near, _)) = listener.accept().await {
-                let far = connect_narrowly(&server).await;
+                let far = narrow(&server);
+                far.set_nonblocking(true).unwrap();
+                let far = TcpStream::from_std(far).unwrap();
                 tokio::spawn(link.clone().carry(near, far, share));
             }
         });
@@ -171,55 +164,41 @@ fn commands_outlast_their_session_timeout_on_a_shared_link() {
     });
 }
 
-/// A binary client that sends requests as it is told.
-struct Socket(WebSocketStream<TcpStream>);
+/// A session in the binary encoding.
+fn open(server: &str, query: &str, timeout_ms: u32) -> Socket {
+    let mut socket = Socket::over(narrow(server), server, query);
+    let connect = Connect {
+        session: SessionId(0),
+        password: [0; 16],
+        timeout_ms,
+        last_zxid: Index(0),
+        read_only: false,
+        replaces: None,
+    };
+    send(&mut socket, [(1, Request::Connect(connect))]);
+    socket.next_frame();
+    socket
+}
 
-impl Socket {
-    async fn open(server: &str, query: &str, timeout_ms: u32) -> Self {
-        let url = format!("ws://{server}/ws?{query}");
-        let opened = client_async(url, connect_narrowly(server).await).await;
-        let mut socket = Self(opened.unwrap().0);
-        let connect = Connect {
-            session: SessionId(0),
-            password: [0; 16],
-            timeout_ms,
-            last_zxid: Index(0),
-            read_only: false,
-            replaces: None,
-        };
-        socket.send([(1, Request::Connect(connect))]).await;
-        socket.message().await;
-        socket
+fn send(socket: &mut Socket, requests: impl IntoIterator<Item = (u64, Request)>) {
+    for (id, request) in requests {
+        let frame = encode_client(&ClientFrame { id, request });
+        socket.write(frame.into()).unwrap();
     }
+    socket.flush().unwrap();
+}
 
-    async fn send(&mut self, requests: impl IntoIterator<Item = (u64, Request)>) {
-        for (id, request) in requests {
-            let frame = encode_client(&ClientFrame { id, request });
-            self.0.feed(Message::Binary(frame)).await.unwrap();
-        }
-        self.0.flush().await.unwrap();
-    }
-
-    async fn message(&mut self) -> Vec<u8> {
-        loop {
-            if let Message::Binary(bytes) = self.0.next().await.unwrap().unwrap() {
-                return bytes.into();
-            }
+/// The IDs of the next replies, and whether any came in parts.
+fn replies(socket: &mut Socket, count: usize) -> (Vec<u64>, bool) {
+    let (mut assembler, mut ids, mut has_parts) = (Assembler::default(), Vec::new(), false);
+    while ids.len() < count {
+        match assembler.push(&socket.next_frame().into_data()).unwrap() {
+            Some(ServerFrame::Reply { id, .. }) => ids.push(id),
+            Some(other) => panic!("{other:?}"),
+            None => has_parts = true,
         }
     }
-
-    /// The IDs of the next replies, and whether any came in parts.
-    async fn replies(&mut self, count: usize) -> (Vec<u64>, bool) {
-        let (mut assembler, mut ids, mut has_parts) = (Assembler::default(), Vec::new(), false);
-        while ids.len() < count {
-            match assembler.push(&self.message().await).unwrap() {
-                Some(ServerFrame::Reply { id, .. }) => ids.push(id),
-                Some(other) => panic!("{other:?}"),
-                None => has_parts = true,
-            }
-        }
-        (ids, has_parts)
-    }
+    (ids, has_parts)
 }
 
 fn read(kind: ReadKind, path: &str) -> Request {
@@ -234,28 +213,28 @@ fn read(kind: ReadKind, path: &str) -> Request {
 fn early_pongs_and_parts_go_only_to_clients_that_ask_for_them() {
     with_member(&[BUDGET], async |server| {
         let get = || (2, read(ReadKind::Data, "/a"));
-        let mut released = Socket::open(server, "causes&heartbeat", 40_000).await;
-        let mut current = Socket::open(server, "early_pongs&parts", 40_000).await;
-        let mut busy = Socket::open(server, "early_pongs&parts", 4_000).await;
-        let mut stalled = join_all((0..8).map(|_| Socket::open(server, "", 40_000))).await;
+        let mut released = open(server, "?causes&heartbeat", 40_000);
+        let mut current = open(server, "?early_pongs&parts", 40_000);
+        let mut busy = open(server, "?early_pongs&parts", 4_000);
+        let mut stalled = [(); 8].map(|()| open(server, "", 40_000));
         for socket in &mut stalled {
-            socket.send([get()]).await;
+            send(socket, [get()]);
         }
         wait_for_waiting_reads(server).await;
 
         let pings = [(3, Request::Ping), (EARLY_PING, Request::Ping)];
         for socket in [&mut released, &mut current] {
-            socket.send([get()].into_iter().chain(pings.clone())).await;
+            send(socket, [get()].into_iter().chain(pings.clone()));
         }
         // The server does not read far enough to find this ping.
         let long = (3, read(ReadKind::Exists, &"/a".repeat(20_000)));
-        busy.send([get(), long, (EARLY_PING, Request::Ping)]).await;
-        assert_eq!(current.replies(1).await.0, [EARLY_PING]);
-        assert_eq!(busy.message().await, EMPTY_PART);
+        send(&mut busy, [get(), long, (EARLY_PING, Request::Ping)]);
+        assert_eq!(replies(&mut current, 1).0, [EARLY_PING]);
+        assert_eq!(*busy.next_frame().into_data(), *EMPTY_PART);
 
         drop(stalled);
-        assert_eq!(busy.replies(3).await, (vec![2, 3, EARLY_PING], true));
-        assert_eq!(current.replies(2).await, (vec![2, 3], true));
-        assert_eq!(released.replies(3).await, (vec![2, 3, EARLY_PING], false));
+        assert_eq!(replies(&mut busy, 3), (vec![2, 3, EARLY_PING], true));
+        assert_eq!(replies(&mut current, 2), (vec![2, 3], true));
+        assert_eq!(replies(&mut released, 3), (vec![2, 3, EARLY_PING], false));
     });
 }

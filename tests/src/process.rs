@@ -24,7 +24,7 @@ pub use self::programs::{
     binary, build, feed, otterkeeper, python, python_of, serve_zoo_cfg, wait_for_success,
 };
 pub use self::request::{Reply, Request};
-pub use self::socket::Socket;
+pub use self::socket::{Socket, narrow};
 
 /// [`wait_until`] for async code, whose other tasks must keep running.
 pub async fn wait_until_async<T: Debug>(

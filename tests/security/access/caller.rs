@@ -2,13 +2,13 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use futures_util::{SinkExt, StreamExt};
 use otterkeeper_client::{Tls, dial};
-use otterkeeper_tests::process::{Request, WAIT_TIMEOUT, wait_until_async};
+use otterkeeper_tests::process::{Request, Socket, WAIT_TIMEOUT, wait_until_async};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use tokio_tungstenite::client_async;
+use tokio_util::io::SyncIoBridge;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Caller {
@@ -53,24 +53,19 @@ impl Caller {
 
     /// The reply to an operation in a new session; `None` if the WebSocket is refused.
     pub(super) async fn operation(&self, op: &str, fields: &str) -> Option<String> {
-        let stream = dial(&self.http, self.tls.as_ref()).await.unwrap();
-        let url = format!("ws://{}/ws", self.http);
-        let (mut socket, _) = client_async(url, stream).await.ok()?;
-        let mut requests = vec![json!({ "id": 1, "op": "connect" }).to_string()];
+        let stream = SyncIoBridge::new(dial(&self.http, self.tls.as_ref()).await.unwrap());
+        let mut requests = vec![json!({ "op": "connect" })];
         if op != "connect" {
-            let auth = |user| json!({ "id": 2, "op": "auth", "scheme": "digest", "data": user });
-            requests.extend(self.user.map(|user| auth(user).to_string()));
-            requests.push(format!(r#"{{"id":3,"op":"{op}"{fields}}}"#));
+            let auth = |user| json!({ "op": "auth", "scheme": "digest", "data": user });
+            requests.extend(self.user.map(auth));
+            requests.push(format!(r#"{{"op":"{op}"{fields}}}"#).parse().unwrap());
         }
-        let mut reply = String::new();
-        for request in requests {
-            socket.send(request.into()).await.unwrap();
-            reply.clear();
-            while !reply.starts_with(r#"{"id""#) {
-                let frame = timeout(WAIT_TIMEOUT, socket.next()).await.unwrap();
-                reply = frame.unwrap().unwrap().to_string();
-            }
-        }
-        Some(reply)
+        let server = self.http.clone();
+        let ask = move || {
+            let mut socket = Socket::upgrade(stream, &server, "").ok()?;
+            let mut replies = Vec::from_iter(requests.into_iter().map(|one| socket.ask(one)));
+            Some(replies.pop()?.to_string())
+        };
+        spawn_blocking(ask).await.unwrap()
     }
 }

@@ -1,13 +1,30 @@
 //! A blocking client of a server's WebSocket, without a library's pings and retries.
 
+use core::net::SocketAddr;
 use core::ops::{Deref, DerefMut};
-use std::io::{Read, Write};
+use core::time::Duration;
+use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
 use serde_json::{Value, json};
+use socket2::{Domain, Type};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 use super::WAIT_TIMEOUT;
+
+/// A connection with a small receive buffer, which leaves a backlog at the server as a real link
+/// does.
+#[must_use]
+pub fn narrow(address: &str) -> TcpStream {
+    let connect = || {
+        let socket = socket2::Socket::new(Domain::IPV4, Type::STREAM, None)?;
+        socket.set_recv_buffer_size(32 << 10)?;
+        socket.set_read_timeout(Some(Duration::from_secs(120)))?;
+        socket.connect(&address.parse::<SocketAddr>().expect("IP:PORT").into())?;
+        io::Result::Ok(socket.into())
+    };
+    connect().expect("the server listens")
+}
 
 /// A connection, which panics if the server stays silent. It dereferences to its raw frames.
 pub struct Socket<S = TcpStream> {
@@ -42,13 +59,17 @@ impl Socket {
 impl<S: Read + Write> Socket<S> {
     /// Upgrades a connection to this server that is open already.
     pub fn over(stream: S, server: &str, query: &str) -> Self {
+        Self::upgrade(stream, server, query).expect("the server accepts the upgrade")
+    }
+
+    /// Like [`over`](Self::over), for a server that may refuse.
+    pub fn upgrade(stream: S, server: &str, query: &str) -> Result<Self, String> {
         let upgraded = tungstenite::client(format!("ws://{server}/ws{query}"), stream);
-        let upgraded = upgraded.map_err(|error| error.to_string());
-        Self {
-            frames: upgraded.expect("the server accepts the upgrade").0,
+        Ok(Self {
+            frames: upgraded.map_err(|error| error.to_string())?.0,
             last_id: 0,
             events: Vec::new(),
-        }
+        })
     }
 
     #[must_use]

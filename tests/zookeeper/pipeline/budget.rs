@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::thread::scope;
 
 use otterkeeper_rig::wire::{error_of, read_frame};
-use otterkeeper_tests::process::{Request, Socket, http, metric};
+use otterkeeper_tests::process::{Request, Socket, http, metric, narrow};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
@@ -27,21 +27,6 @@ fn start(flags: &[&str]) -> (Cluster, Client) {
     let mut owner = Client::new(&cluster.member(0).zk);
     owner.done(op::CREATE, &create("/a", Some(&[b'x'; LARGE]), OPEN, 0));
     (cluster, owner)
-}
-
-/// A small receive buffer leaves a backlog at the server, as a real link does.
-fn narrow(address: &str) -> TcpStream {
-    let runtime = Builder::new_current_thread().enable_io().build().unwrap();
-    let stream = runtime.block_on(async {
-        let socket = TcpSocket::new_v4()?;
-        socket.set_recv_buffer_size(32 << 10)?;
-        socket.connect(address.parse().unwrap()).await?.into_std()
-    });
-    let stream = stream.unwrap();
-    stream.set_nonblocking(false).unwrap();
-    let limit = Duration::from_secs(120);
-    stream.set_read_timeout(Some(limit)).unwrap();
-    stream
 }
 
 /// A connection whose reads share a link of 4 MB/s.
