@@ -4,7 +4,9 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::thread::scope;
 
-use otterkeeper_tests::process::{Cluster, Reply, Request, metric, otterkeeper, wait_until};
+use otterkeeper_tests::process::{
+    Cluster, Reply, Request, metric, otterkeeper, wait_for_success, wait_until,
+};
 
 use super::{ask, check};
 
@@ -94,6 +96,36 @@ fn an_etag_matches_neither_a_new_znode_nor_another_list() {
     znodes.send("PUT /lock", &list, "", 412);
     znodes.send("PUT /lock", &second, "", 200);
     znodes.send("PUT /lock", "If-Match: \"1\"", "", 200);
+}
+
+#[test]
+fn an_etag_matches_no_other_value_after_a_restore() {
+    let mut cluster = Cluster::start(1);
+    let server = cluster.member(0).http.clone();
+    let znodes = Znodes(&server);
+    znodes.send("PUT /a", "", "saved", 201);
+    let backup = cluster.folder().join("backup").display().to_string();
+    wait_for_success(&["backup", &backup, "--server", &server]);
+    let lost = znodes.send("PUT /a", "", "lost", 200);
+
+    cluster.stop(0);
+    cluster.wipe(0, false);
+    let data = format!("--data={}", cluster.data(0).display());
+    wait_for_success(&["restore", "--no-wait", &backup, "--id=1", &data]);
+    cluster.run(0);
+    cluster.wait(0);
+    let new = znodes.send("PUT /a", "", "new", 200);
+    assert_eq!(
+        new.json()["stat"]["version"],
+        lost.json()["stat"]["version"]
+    );
+    znodes.send("PUT /a", &condition("If-Match", &lost), "", 412);
+    znodes.send(
+        "GET /a?wait=20s",
+        &condition("If-None-Match", &lost),
+        "",
+        200,
+    );
 }
 
 #[test]

@@ -79,3 +79,19 @@ fn the_reserved_session_is_never_marked_and_outlasts_a_wait_of_hours() {
     assert_eq!(replica.machine.silent_sessions().count(), 0);
     assert!(replica.deadlines.of(LOCK_WAIT_SESSION).unwrap() > replica.lock_wait_deadline());
 }
+
+#[test]
+fn no_ttl_runs_out_during_the_wait() {
+    let mut alone = Alone::with(|config| config.session_max = Span::from_ms(15_000));
+    let (conn, ..) = alone.open();
+    alone.ask(conn, write("create -t 5000 /t")).unwrap();
+    restore(&mut alone, true);
+    let mut state_after = |ms| {
+        alone.pass(ms);
+        let tree = alone.node().view().machine().tree();
+        (waits(&alone), tree.get("/t").is_some())
+    };
+    assert_eq!(state_after(19_000), (true, true));
+    assert_eq!(state_after(5_000), (false, true));
+    assert_eq!(state_after(4_000), (false, false));
+}
