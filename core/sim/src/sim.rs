@@ -57,6 +57,7 @@ use self::verify::oracle::{Complaint, Oracle, Verdict};
 use self::workload::Worker;
 use self::workload::client::{Client, ClientContext, Start};
 use self::workload::contender::{Contender, Ledger};
+use self::workload::sessionless::{SessionlessWriter, is_sessionless};
 use self::world::clock::Clocks;
 use self::world::fault::{Aim, Nemesis};
 use self::world::host::Reports;
@@ -91,6 +92,7 @@ pub struct Sim {
     clients: LiteMap<ClientId, Client>,
     contenders: Vec<Contender>,
     ledger: Ledger,
+    sessionless_writers: Vec<SessionlessWriter>,
     /// The external stores that locks protect, by lock path.
     stores: BTreeMap<String, Store>,
     oracle: Oracle,
@@ -149,6 +151,7 @@ enum Due {
     Node(NodeId),
     Client(ClientId),
     Contender(usize),
+    SessionlessWriter(usize),
     Nemesis,
     Report,
 }
@@ -186,6 +189,7 @@ impl Sim {
             clients: LiteMap::new(),
             contenders: Vec::new(),
             ledger: Ledger::default(),
+            sessionless_writers: Vec::new(),
             stores: BTreeMap::new(),
             oracle: Oracle::default(),
             nemesis: config
@@ -289,6 +293,7 @@ impl Sim {
             Due::Node(id) => self.call(id, Vec::new()),
             Due::Client(id) => self.with_client(id, |client, context| client.wake(context)),
             Due::Contender(place) => self.run_contender(place, None),
+            Due::SessionlessWriter(index) => self.wake_sessionless_writer(index),
             Due::Nemesis => self.fault(),
             Due::Report => self.next_report(),
         }
@@ -544,6 +549,9 @@ impl Sim {
         for (place, contender) in self.contenders.iter().enumerate() {
             earlier(contender.deadline(), Due::Contender(place));
         }
+        for (index, writer) in self.sessionless_writers.iter().enumerate() {
+            earlier(writer.due, Due::SessionlessWriter(index));
+        }
         if let Some(nemesis) = &self.nemesis {
             earlier(nemesis.deadline(), Due::Nemesis);
         }
@@ -577,6 +585,9 @@ impl Sim {
                 match self.contender(id) {
                     Some(place) => self.run_contender(place, Some(flight.body)),
                     None if id == guests::GUEST => self.for_guests.push(flight.body),
+                    None if is_sessionless(id) => {
+                        self.arrive_at_sessionless_writer(id, flight.body)
+                    }
                     None => self.arrive_at_client(id, flight),
                 }
             }
@@ -759,6 +770,9 @@ impl Sim {
         };
         if ops_per_second > 0 && !self.clients.contains_key(&ClientId(FIRST_WORKER)) {
             self.hire(workload);
+        }
+        if ops_per_second == 0 {
+            self.sessionless_writers.clear();
         }
         let interval = match ops_per_second {
             0 => Span(0),

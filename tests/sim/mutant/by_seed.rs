@@ -37,6 +37,7 @@ const IN_ANY_RUN: &[Flaw] = &[
     Flaw::EndsByAnotherClock,
     Flaw::CleansOnce,
     Flaw::LateWritesRun,
+    Flaw::EarlierProcessAnswers,
 ];
 
 /// How many of the bugs that have a story the swarm must catch too.

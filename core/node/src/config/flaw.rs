@@ -317,6 +317,8 @@ bugs! {
     CorruptMemoryServes = "corrupt-memory-serves",
     /// A leader runs a forwarded write without a session however late it arrives.
     LateWritesRun = "late-writes-run",
+    /// A restarted member answers a write without a session with an earlier process's result.
+    EarlierProcessAnswers = "earlier-process-answers",
 }
 
 impl Flaw {

@@ -152,6 +152,7 @@ pub fn action_line(intervention: &SimAction) -> Option<String> {
             }
             words
         }
+        SimAction::SessionlessWriters => "sessionless-writers".into(),
         SimAction::CallerLeaves(id) => format!("caller-leaves {id}"),
         SimAction::CancelTransfer(id) => format!("cancel-transfer {id}"),
         SimAction::TakeSnapshot(id) => format!("snapshot {id}"),

@@ -201,6 +201,7 @@ impl Sim {
                 Ok(())
             }),
             SimAction::Workload { ops_per_second } => self.pace(ops_per_second),
+            SimAction::SessionlessWriters => self.start_sessionless_writers(),
             SimAction::Faults(on) => {
                 if let Some(nemesis) = &mut self.nemesis {
                     nemesis.switch(on, now);

@@ -257,6 +257,8 @@ pub enum SimAction {
     },
     /// The operators who wait for this member's replies leave, as after a timeout or Ctrl-C.
     CallerLeaves(NodeId),
+    /// Adds clients that write without a session, as HTTP's do, until the workload stops.
+    SessionlessWriters,
 }
 
 impl SimAction {
@@ -362,6 +364,7 @@ impl SimAction {
             | Self::Recipe { .. }
             | Self::Loop { .. }
             | Self::Workload { .. }
+            | Self::SessionlessWriters
             | Self::OpenClientWith { .. }
             | Self::Store { .. }
             | Self::RaiseLevel(_)

@@ -194,6 +194,7 @@ pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
         keep: options.last,
         ..Gathered::default()
     };
+    sim.intervene(&SimAction::SessionlessWriters);
     let start = sim.now();
     let done = |sim: &Sim| options.events <= sim.events() && options.time <= sim.now().since(start);
     while !done(&sim) && !sim.has_failed() && sim.events() < MOST_EVENTS {

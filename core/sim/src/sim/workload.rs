@@ -5,6 +5,7 @@
 pub(super) mod client;
 pub(super) mod contender;
 mod service;
+pub(super) mod sessionless;
 pub(super) mod store;
 pub(super) mod worker_pool;
 

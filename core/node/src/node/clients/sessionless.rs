@@ -13,6 +13,7 @@ use super::reply_queue::PendingReply;
 use super::write::check_command;
 use crate::base::id::{ConnId, SessionId};
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::node::access::Identities;
 use crate::node::cause::{CloseCause, Failure};
 use crate::node::outage::Outage;
@@ -174,7 +175,9 @@ impl Clients {
         result: Result<Response, Error>,
         replica: &mut Replica,
     ) {
-        if self.is_own(origin, replica)
+        let is_mistaken = replica.config.has_planted_bug(Flaw::EarlierProcessAnswers)
+            && origin.node == replica.config.id;
+        if (self.is_own(origin, replica) || is_mistaken)
             && let Some(&conn) = self.sessionless.by_ticket.get(&origin.ticket)
         {
             self.sessionless.end(conn);

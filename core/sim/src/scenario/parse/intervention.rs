@@ -167,6 +167,7 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<SimAction, String> {
             learners: list(learners)?,
         },
         ["cancel-transfer", id] => SimAction::CancelTransfer(node(id)?),
+        ["sessionless-writers"] => SimAction::SessionlessWriters,
         ["caller-leaves", id] => SimAction::CallerLeaves(node(id)?),
         ["kill", id] => SimAction::Kill(node(id)?),
         ["unplug", id] => SimAction::Unplug(node(id)?),

@@ -26,6 +26,7 @@ use crate::sim::hash::mix;
 use crate::sim::verify::CHECKS_RULES;
 use crate::sim::verify::leases::Leases;
 use crate::sim::verify::monitor::Observed;
+use crate::sim::workload::sessionless::is_sessionless;
 use crate::sim::{
     ClientId, DiskProfile, End, EventDetail, Finding, LossReason, Packet, PacketBody, Property,
     Sim, place_of,
@@ -506,8 +507,14 @@ impl Sim {
                 inputs.extend(is_zookeepers.then(|| NodeInput::ZooKeeperClient(conn)));
                 return self.input(id, inputs);
             }
-            (End::Client(_), PacketBody::Request { conn, tag, request }) => {
-                return self.take_request(id, conn, tag, request.into());
+            (End::Client(client), PacketBody::Request { conn, tag, request }) => {
+                let request = if is_sessionless(client) {
+                    let expected = None;
+                    NodeRequest::Sessionless { request, expected }
+                } else {
+                    request.into()
+                };
+                return self.take_request(id, conn, tag, request);
             }
             (End::Client(_), PacketBody::End { conn, .. }) => {
                 self.net.forget(conn);
