@@ -7,4 +7,5 @@ mod defaults;
 mod kerberos;
 pub(crate) mod key_stores;
 pub(crate) mod logins;
+mod rotation;
 mod secure;

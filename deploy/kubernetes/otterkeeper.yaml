@@ -161,7 +161,6 @@ spec:
               exec otterkeeper serve --id "$id" --advertise "$POD.$DOMAIN:8080" "$@"
           envFrom:
             - configMapRef: { name: otterkeeper-members }
-            - configMapRef: { name: otterkeeper-founded, optional: true }
           env:
             - { name: NAME, value: "otterkeeper" }
             - { name: DOMAIN, value: "otterkeeper-members" }

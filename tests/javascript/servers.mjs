@@ -1,8 +1,8 @@
 // Real servers for the browser tests and the npm package's tests.
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { launch } from "./process.mjs";
@@ -13,6 +13,12 @@ const program = process.env.OTTERKEEPER_BIN;
 export const HEARTBEAT_MS = 40;
 /** A busy machine can stall a server for longer than the default timeout, and so cause an election. */
 const CALM_TIMERS = { OTTERKEEPER_ELECTION_MIN_MS: "1500", OTTERKEEPER_ELECTION_SPREAD_MS: "500" };
+
+/** The token of servers that have no `--admin-token`. It exists once one has started. */
+export function localToken() {
+  const state = process.env.XDG_STATE_HOME ?? join(homedir(), ".local/state");
+  return readFileSync(join(state, "otterkeeper/local-token"), "utf8").trim();
+}
 
 /** Leases a block of 100 ports by listening on its first, as `tests/rig/ports.rs` does. */
 export async function lease(count) {

@@ -51,7 +51,7 @@ def template(values, *flags, release="otterkeeper", chart=CHART, fails=False):
 
 def render(values, **options):
     objects = filter(None, yaml.safe_load_all(template(values, **options)))
-    return {it["kind"]: it for it in objects if not it["metadata"]["name"].endswith("-founded")}
+    return {it["kind"]: it for it in objects}
 
 
 def test_helm_lint():
@@ -71,6 +71,11 @@ def test_the_manifest_is_generated_and_has_no_secret():
     shipped = list(yaml.safe_load_all(file.read_text()))
     assert shipped == list(yaml.safe_load_all(text)), "rerun with OTTERKEEPER_REWRITE=1"
     assert "Secret" not in [it["kind"] for it in shipped]
+
+
+def test_a_rendered_manifest_never_founds_a_cluster():
+    for flags in [[], ["--is-upgrade"], ["--no-hooks"]]:
+        assert "cluster init" not in template({}, *flags)
 
 
 def test_an_existing_secret_replaces_the_generated_one():
@@ -117,7 +122,7 @@ def test_the_schema_has_the_servers_settings():
         admin-token accept-member-secret accept-admin-token tls-cert tls-key tls-ca allow-plain
         metrics-listen admin-listen memory-bytes pinned dual-stack zookeeper-data-dir
         zookeeper-log-dir zookeeper-zxid zookeeper-require zookeeper-observer import-once""".split()
-    names = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs/settings.md").read_text(), re.M)
+    names = re.findall(r"^\| `([a-z0-9-]+)`(?: †)? \|", (ROOT / "docs/settings.md").read_text(), re.M)
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(schema["properties"]["settings"]["properties"]) == set(names) - set(managed)
 
@@ -199,10 +204,12 @@ def test_the_pods_form_a_cluster(values, tmp_path, request):
     for name, address in pods.items():
         pod = spec["template"] | {"metadata": {"name": name, "namespace": "default"}}
         containers.append(Container(node, pod, address))
-    for probe in ["startupProbe", "livenessProbe", "readinessProbe"]:
+    for probe in ["startupProbe", "livenessProbe"]:
         wait_until(f"{probe} succeeds", lambda: all(it.probe(probe) for it in containers))
-
     first = containers[0]
+    wait_until("it waits", lambda: "cluster init" in first.exec("otterkeeper doctor || true"))
+    first.exec("otterkeeper cluster init --wait 1m")
+    wait_until("all are ready", lambda: all(it.probe("readinessProbe") for it in containers))
     wait_until("all members answer", lambda: first.exec("otterkeeper doctor >&2 && echo ok || true"))
     if "PodMonitor" in objects:
         [endpoint] = objects["PodMonitor"]["spec"]["podMetricsEndpoints"]

@@ -59,12 +59,12 @@ def test_growing_losing_a_volume_and_shrinking(site):
 
 
 def test_repairing_an_install_and_reinstalling(site):
-    wrong = "settings.log-level=wrong,settings.enforce-auth=digest --timeout 5s"
-    assert "check-founded" in site.upgrade(wrong, fails=True)
+    site.upgrade("settings.log-level=wrong,settings.enforce-auth=digest")
     wait_until("the pod fails", lambda: "log-level" in site.logs("0"))
     assert "check-rollout" in site.upgrade("settings.log-level=info", fails=True)
     site.upgrade("settings.log-level=info,forceRollout=true")
     site.sh(f"kubectl delete pod -l app={NAME} --ignore-not-found")
+    site.init()
     site.settle(3)
     site.container().exec("otterkeeper cluster remove 3")
     site.upgrade("replicas=2")
@@ -203,16 +203,19 @@ def test_hooks_do_not_wait_for_secrets(site, tmp_path):
 
 
 def test_pods_without_their_volumes_found_no_empty_cluster(site):
-    site.upgrade("replicas=3")
+    site.upgrade("replicas=3 --wait")
     site.settle(3)
     site.sh(f"kubectl delete pvc -l app={NAME} --wait=false; kubectl delete pod -l app={NAME}")
-    wait_until("the pod waits", lambda: "waiting to be added" in site.logs("0"))
+    wait_until("the pod waits", lambda: "Only for a new cluster" in site.logs("0"))
+    site.upgrade("forceRollout=true")
+    site.sh(f"helm rollback {NAME} 1")
+    wait_until("the job declines", lambda: "A rollback founds no cluster" in site.logs("init"))
     assert not any(pod.is_ready for pod in site.kubelet.members().values())
-    site.sh(*manual("Begin afresh"))
+    site.sh(manual("Begin afresh")[0])
+    site.init()
     old, site.cluster = site.cluster, None
     site.settle(3)
     assert site.cluster != old
-    site.sh(f"kubectl get configmap {NAME}-founded")
 
 
 def test_moving_from_bitnami(site, tmp_path):

@@ -110,7 +110,7 @@ impl Machines {
             machines.set(Part::Disk, member, "healthy");
         }
         machines.cluster().run_all();
-        machines.cluster().wait_all();
+        machines.cluster().init();
         machines
     }
 

@@ -21,7 +21,12 @@ use crate::repo::documentation::texts;
 
 /// The only breaks of these programs, each with an upgrade step in the changelog: the file in the
 /// release, its text, and what the step makes of that text.
-const UPGRADE_STEPS: &[(&str, &str, &str)] = &[];
+const UPGRADE_STEPS: &[(&str, &str, &str)] = &[(
+    "docs/members.md",
+    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n",
+    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n\
+     # Anywhere\notterkeeper cluster init\n",
+)];
 
 const DEPENDENCIES: [&str; 5] = [
     "futures_util",

@@ -293,7 +293,7 @@ fn both_versions_share_a_secret_with_whitespace_and_report_a_wrong_one() {
 fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
     let released = release();
     for (two, third) in [(binary(), &*released), (&*released, binary())] {
-        let mut cluster = Cluster::prepare(3, &[]);
+        let mut cluster = Cluster::prepare(3, &["--member-secret=otter"]);
         cluster.set_binary(two);
         (0..2).for_each(|number| cluster.run(number));
         cluster.set_binary(third);

@@ -4,6 +4,7 @@
 mod commands;
 pub(crate) mod markdown;
 pub(crate) mod operator;
+mod production;
 mod runbooks;
 
 use std::collections::BTreeSet;

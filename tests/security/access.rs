@@ -8,6 +8,7 @@ mod outputs;
 use std::collections::BTreeSet;
 
 use otterkeeper_core::node::digest_id;
+use otterkeeper_server::security::local_token;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, free_address, otterkeeper, wait_until};
 
@@ -45,18 +46,12 @@ impl Server {
         Self::start_as(flags, &Caller::default())
     }
 
-    /// Starts a server whose settings file adds TLS for the clients that want it.
+    /// Starts a server with TLS for the clients that want it.
     fn start_with_tls(flags: &[&str], credentials: &Credentials) -> Self {
-        let (all, file) = (
-            credentials.toml().replace("{id}", "1"),
-            credentials.path("tls.toml"),
-        );
-        let tls = all
-            .split_inclusive('\n')
-            .filter(|line| line.starts_with("tls"));
-        let text = String::from_iter(tls) + "allow-plain = ['clients']";
-        std::fs::write(&file, text).unwrap();
-        Self::start(&[flags, &["--config", &file]].concat())
+        let all = credentials.flags();
+        let tls = all.iter().filter(|flag| flag.starts_with("--tls"));
+        let tls = Vec::from_iter(tls.map(String::as_str));
+        Self::start(&[flags, &tls, &["--allow-plain=clients"]].concat())
     }
 
     /// Starts a server that `owner` can reach.
@@ -92,6 +87,16 @@ impl Server {
         Caller {
             token: Some(token),
             ..self.stranger.clone()
+        }
+    }
+
+    /// A caller with the local token, on the port that accepts it.
+    fn owner(&self, http: &str) -> Caller {
+        let header = local_token::authorization(http.parse().unwrap(), "/api/v1/backup").unwrap();
+        let token = header.strip_prefix("Bearer ").unwrap().to_owned();
+        Caller {
+            http: http.to_owned(),
+            ..self.token(token.leak())
         }
     }
 
@@ -208,9 +213,10 @@ fn the_walk_covers_the_whole_table() {
 }
 
 #[test]
-fn without_settings_nearly_everything_is_open() {
+fn without_settings_only_the_local_token_administers() {
     let server = Server::start(&[]);
-    server.walk(&server.stranger, &[Reconfig]);
+    server.walk(&server.stranger, &[Reconfig, Administration, Everything]);
+    server.walk_as_administrator(&server.owner(&server.stranger.http), &[Reconfig]);
     server.walk_as_administrator(&server.user(SUPER), &[]);
 }
 
@@ -222,17 +228,16 @@ fn protected_znodes_close_what_would_show_them() {
         let (done, output) = server.run(&["acl", "set", path, "auth::cdrwa", &auth]);
         assert!(done, "{output}");
     }
-    server.walk(&server.stranger, &[Znodes, Clients, Reconfig, Everything]);
-    server.walk(&server.user(ANN), &[Clients, Reconfig, Everything]);
+    server.walk(&server.stranger, &[GUARDED, &[Znodes]].concat());
+    server.walk(&server.user(ANN), GUARDED);
     server.walk_as_administrator(&server.user(SUPER), &[]);
 }
 
 #[test]
 fn enforce_auth_keeps_all_data_from_strangers() {
     let server = Server::start(&["--enforce-auth=digest"]);
-    let refused = [Session, Znodes, Clients, Reconfig, Everything];
-    server.walk(&server.stranger, &refused);
-    server.walk(&server.user(ANN), &[Reconfig]);
+    server.walk(&server.stranger, &[GUARDED, &[Session, Znodes]].concat());
+    server.walk(&server.user(ANN), &[Reconfig, Administration, Everything]);
     // The guard and the handler read a query in the same way.
     for query in ["%64ata", "data=true", "data=false&data"] {
         let request = format!("GET /api/v1/flight?{query}");
@@ -264,8 +269,16 @@ fn a_token_makes_an_administrator() {
 }
 
 #[test]
-fn an_administrator_takes_a_backup_without_a_login() {
+fn an_administrator_needs_no_login() {
     let server = Server::start(&["--admin-token", TOKEN, "--enforce-auth=digest"]);
+    assert_eq!(
+        block_on(server.token(TOKEN).http("GET /api/v1/znodes/app", "")).0,
+        200
+    );
+    let file = server.cluster.folder().join("token");
+    std::fs::write(&file, TOKEN).unwrap();
+    let (done, output) = server.run(&["get", "/app", &format!("--auth=token:@{}", file.display())]);
+    assert!(done && output.contains(DATA), "{output}");
     let status = |caller: Caller| block_on(caller.http("POST /api/v1/backup", "")).0;
     let callers = [server.token(TOKEN), server.token("wrong"), server.user(ANN)];
     assert_eq!(callers.map(status), [200, 401, 401]);
@@ -336,7 +349,8 @@ fn administration_can_have_a_port_of_its_own() {
     let closed = [GUARDED, &[Metrics]].concat();
     let server = Server::start(&flags);
     server.walk(&server.stranger, &closed);
-    server.walk_as_administrator(&there(&server.stranger), &[Reconfig]);
+    server.walk(&there(&server.stranger), &closed);
+    server.walk_as_administrator(&server.owner(&port), &[Reconfig]);
     drop(server);
 
     let server = Server::start(&[&flags[..], &["--admin-token", TOKEN]].concat());

@@ -1,13 +1,14 @@
 //! What a server does for its own safety without being asked.
 
+use core::time::Duration;
 use std::fs;
 
+use otterkeeper_rig::relay::Relay;
 use otterkeeper_tests::process::{
-    Cluster, Request, feed, http, otterkeeper, skip_unless_linux, wait_for_success, wait_until,
+    Cluster, Request, feed, free_address, http, otterkeeper, wait_for_success, wait_until,
 };
 
-use crate::server::lifecycle::{doctor, run, wait_for_state};
-use crate::zookeeper::member_port::{STRANGER, ask_from};
+use crate::server::lifecycle::{doctor, get, run, wait_for_state};
 
 const ANN: &str = "--auth=digest:ann:secret";
 const SECRET: &str = "--member-secret=otter";
@@ -35,35 +36,85 @@ fn add_words(cluster: &Cluster, number: usize) -> String {
 }
 
 #[test]
-fn only_the_members_machines_administer() {
-    if skip_unless_linux("more than one loopback address") {
-        return;
-    }
+fn a_proxy_makes_nobody_an_administrator() {
     let cluster = Cluster::start(1);
-    let code = |from, request| ask_from(&cluster, from, request, "")[9..12].to_owned();
+    let proxy = Relay::open(&free_address(), &cluster.servers(), Duration::ZERO).unwrap();
     for request in [
         "POST /api/v1/backup",
         "DELETE /api/v1/sessions/7",
         "DELETE /api/v1/members/1",
     ] {
-        assert_eq!(code(STRANGER, request), "403", "{request}");
-        assert_ne!(code("127.0.0.1", request), "403", "{request}");
+        let code = |server| {
+            Request::new(server, request)
+                .with_local_token()
+                .send()
+                .unwrap()
+                .code
+        };
+        assert_eq!(code(&proxy.address), 401, "{request}");
+        assert_ne!(code(&cluster.member(0).http), 401, "{request}");
     }
-    assert_eq!(code(STRANGER, "GET /api/v1/znodes/"), "200");
+    let through_proxy = |words| feed(&proxy.address, words, b"");
+    assert!(
+        through_proxy(&["backup", "-"])
+            .2
+            .contains("only administrators")
+    );
+    assert_eq!(through_proxy(&["get", "/"]).0, Some(0));
 }
 
 #[test]
-fn protected_data_goes_only_to_a_listed_server() {
-    let mut cluster = Cluster::start(3);
+fn the_local_token_passes_no_acl() {
+    let cluster = Cluster::start(1);
     run(&cluster, 0, &format!("create /secret x auth::cdrwa {ANN}"));
-    let number = cluster.join();
-    let why = refusal(&cluster, &add_words(&cluster, number));
-    assert!(why.contains("would get protected data"), "{why}");
+    for words in ["get /secret", "export -o - /secret"] {
+        assert!(
+            refusal(&cluster, words).contains("permission denied"),
+            "{words}"
+        );
+    }
+}
 
+#[test]
+fn another_users_server_does_not_become_a_peer() {
+    let mut cluster = Cluster::start(3);
     cluster.kill(2);
-    cluster.wipe(2, false);
+    let elsewhere = cluster.folder().join("another-user");
+    cluster.run_with(2, |server| server.env("XDG_STATE_HOME", elsewhere));
+    cluster.wait_for_log(2, "local token");
+    cluster.wait_for_peers(0, 1);
+    cluster.kill(2);
     cluster.run(2);
-    run(&cluster, 0, "cluster replace 3");
+    cluster.wait_for_peers(0, 2);
+}
+
+#[test]
+fn a_server_on_the_network_without_a_token_serves_but_has_no_administrator() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    run_exposed(&mut cluster, 0, &[]);
+    run(&cluster, 0, "create /served");
+    assert!(refusal(&cluster, "backup -").contains("--admin-token"));
+    assert!(doctor(&cluster, 0).contains("has no administrator"));
+}
+
+#[test]
+fn a_path_as_a_secret_founds_no_cluster_and_fails_doctor_in_an_old_one() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    let file = cluster.folder().join("token");
+    fs::write(&file, "otter").unwrap();
+    let start = |cluster: &mut Cluster| {
+        cluster.run_with(0, |server| server.arg("--admin-token").arg(&file));
+    };
+    start(&mut cluster);
+    assert!(!cluster.ends(0));
+    assert!(cluster.log(0).contains("write @FILE"));
+
+    cluster.run(0);
+    cluster.wait(0);
+    cluster.stop(0);
+    start(&mut cluster);
+    cluster.wait(0);
+    assert!(refusal(&cluster, "doctor").contains("serve --check"));
 }
 
 #[test]
@@ -95,11 +146,14 @@ fn a_cluster_on_the_network_needs_a_secret_and_gets_one_without_downtime() {
 
 #[test]
 fn a_single_server_on_the_network_has_no_peers() {
-    let mut cluster = Cluster::prepare(1, &[]);
+    let mut cluster = Cluster::prepare(1, &["--admin-token=otter"]);
     run_exposed(&mut cluster, 0, &[]);
     cluster.wait(0);
     let number = cluster.join();
-    let why = refusal(&cluster, &add_words(&cluster, number));
+    let why = refusal(
+        &cluster,
+        &(add_words(&cluster, number) + " --admin-token=otter"),
+    );
     assert!(why.contains("--member-secret"), "{why}");
     wait_for_success(&["doctor", "--server", &cluster.member(0).http]);
 }
@@ -113,10 +167,7 @@ fn a_server_that_demands_less_is_not_added() {
     let number = cluster.join();
     let add = add_words(&cluster, number) + " --admin-token=otter";
     let why = refusal(&cluster, &add);
-    assert!(
-        why.contains("--enforce-auth, and its --admin-token"),
-        "{why}"
-    );
+    assert!(why.contains("--admin-token, --enforce-auth"), "{why}");
     cluster.stop(number);
     cluster.run_with(number, |command| command.args(guards));
     run(&cluster, 0, &add);
@@ -187,6 +238,70 @@ fn a_restored_cluster_waits_for_the_old_locks_and_says_so() {
 }
 
 #[test]
+fn a_long_wait_for_old_locks_must_be_chosen_and_can_be_ended() {
+    let mut cluster = Cluster::start_secure(1, "session-max-ms = 3600000");
+    let file = cluster.folder().join("backup").display().to_string();
+    run(
+        &cluster,
+        0,
+        &format!(
+            "backup {file} --admin-token=@{}",
+            cluster.credentials().path("token")
+        ),
+    );
+    assert!(
+        cluster
+            .try_command(0, "cluster end-wait")
+            .1
+            .contains("not waiting")
+    );
+    cluster.kill(0);
+    cluster.wipe(0, false);
+    let data = format!("--data={}", cluster.data(0).display());
+    let settings = format!("--config={}/1.toml", cluster.folder().display());
+    let restore = ["restore", &file, "--id=1", &data, &settings];
+    let refusal = String::from_utf8(otterkeeper(&restore).stderr).unwrap();
+    assert!(
+        refusal.contains("1h 20m") && !cluster.data(0).exists(),
+        "{refusal}"
+    );
+
+    wait_for_success(&[&restore[..], &["--wait"]].concat());
+    cluster.run(0);
+    wait_until(
+        "it shows the time left",
+        || doctor(&cluster, 0),
+        |findings| findings.contains("for another 1h 19m"),
+    );
+    cluster.command(0, "cluster end-wait");
+    cluster.command(0, "create /served");
+}
+
+#[test]
+fn a_restored_cluster_names_removed_peers_and_enforces_the_default_budget() {
+    let mut cluster = Cluster::start(3);
+    run(&cluster, 0, "cluster remove 3");
+    wait_until(
+        "doctor names it",
+        || doctor(&cluster, 0),
+        |findings| findings.contains("removed members (3)"),
+    );
+    let file = cluster.folder().join("backup").display().to_string();
+    run(&cluster, 0, &format!("backup {file}"));
+    (0..3).for_each(|number| cluster.kill(number));
+    cluster.wipe(0, false);
+    let data = format!("--data={}", cluster.data(0).display());
+    wait_for_success(&["restore", &file, "--id=1", &data, "--no-wait"]);
+    cluster.run(0);
+    wait_for_state(&cluster, 0, "provisional");
+    cluster.wait_for_log(0, "removed members (3)");
+    assert_eq!(
+        get(&cluster, 0, "/api/v1/status")["memory"]["enforced"],
+        true
+    );
+}
+
+#[test]
 fn an_export_without_a_leader_must_be_asked_for() {
     let mut cluster = Cluster::start(2);
     cluster.kill(1);
@@ -202,19 +317,51 @@ fn an_export_without_a_leader_must_be_asked_for() {
 }
 
 #[test]
-fn a_server_remembers_its_cluster_beside_its_settings() {
-    let mut cluster = Cluster::prepare(1, &[]);
-    let settings = cluster.folder().join("settings.toml");
-    fs::write(&settings, "").unwrap();
-    cluster.set_flags(vec![format!("--config={}", settings.display())]);
-    cluster.run(0);
-    cluster.wait(0);
+fn a_mistyped_data_path_founds_no_cluster() {
+    let mut cluster = Cluster::start_secure(1, "");
+    cluster.command(0, "create /kept");
     cluster.kill(0);
-    cluster.wipe(0, false);
+    let data = cluster.data(0);
+    cluster.member_mut(0).data = data.with_file_name("mistyped");
     cluster.run(0);
-    wait_for_state(&cluster, 0, "waiting");
-    let findings = doctor(&cluster, 0);
-    assert!(findings.contains("settings.toml.cluster"), "{findings}");
+    wait_for_state(&cluster, 0, "forming");
+    let (code, unready) = http(&cluster.servers(), "GET", "/readyz").unwrap();
+    assert_eq!(code, 503);
+    cluster.wait_for_log(0, "cluster init");
+    for advice in [unready, doctor(&cluster, 0), cluster.log(0)] {
+        let at = |words| advice.find(words).unwrap_or_else(|| panic!("{advice}"));
+        assert!(
+            at("mistyped") < at("otterkeeper restore")
+                && at("otterkeeper restore") < at("cluster init")
+        );
+    }
+    assert!(refusal(&cluster, "cluster init").contains("only administrators"));
+    cluster.kill(0);
+    cluster.member_mut(0).data = data;
+    cluster.run(0);
+    cluster.command(0, "get /kept");
+}
+
+#[test]
+fn init_needs_every_listed_server_to_answer_and_to_be_empty() {
+    let mut cluster = Cluster::prepare_secure(3, "");
+    (0..2).for_each(|number| cluster.run(number));
+    let init = |cluster: &Cluster, why: &str| {
+        let attempt = || cluster.try_command(0, "cluster init --wait=1s");
+        wait_until(why, attempt, |(has_succeeded, output)| {
+            assert!(!has_succeeded, "{output}");
+            output.contains(why)
+        });
+    };
+    init(&cluster, "all members must be running");
+    cluster.run(2);
+    cluster.init();
+    for number in 0..2 {
+        cluster.kill(number);
+        cluster.wipe(number, false);
+    }
+    (0..2).for_each(|number| cluster.run(number));
+    init(&cluster, "already belongs to cluster");
 }
 
 #[test]

@@ -90,7 +90,7 @@ fn an_ipv4_client_of_a_dual_stack_port_matches_ip_acls() {
     // Like `[::]`, a mapped address gives an IPv6 socket with IPv4 clients, but only on loopback.
     [member.http, member.zk] = [&http, &zk].map(|at| at.replace("127.0.0.1", "[::ffff:127.0.0.1]"));
     cluster.run(0);
-    cluster.wait(0);
+    cluster.init();
     for words in [
         &["create", "/local", "--acl=ip:127.0.0.0/8:r"][..],
         &["get", "/local"],

@@ -15,7 +15,10 @@ use serde_json::Value;
 
 /// Sends a request with these further header lines. The reply's head is in lower case.
 fn ask(server: &str, line: &str, headers: &[&str], body: &[u8]) -> Reply {
-    let request = Request::new(server, line).http_1_1().headers(headers);
+    let request = Request::new(server, line)
+        .with_local_token()
+        .http_1_1()
+        .headers(headers);
     let mut reply = request.body(body).send().expect("the server answers");
     reply.head.make_ascii_lowercase();
     reply

@@ -147,6 +147,7 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     );
     let delete = |query| {
         Request::new(other, &format!("DELETE /api/v1/sessions/{session}{query}"))
+            .with_local_token()
             .send()
             .unwrap()
             .code

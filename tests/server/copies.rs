@@ -109,6 +109,7 @@ fn an_old_copy_of_a_sole_voter_stays_marked_and_keeps_its_writes() {
     let addresses = [0, 1, 2].map(|number| cluster.member(number).http.clone());
     cluster.set_addresses(&addresses[..1]);
     cluster.run(0);
+    cluster.init();
     cluster.command(0, "create /early");
     cluster.stop(0);
     let put_back = cluster.copy(0);

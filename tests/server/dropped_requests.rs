@@ -63,7 +63,7 @@ fn a_request_is_dropped_when_its_caller_hangs_up() {
         "DELETE /api/v1/members/2?force",
     ] {
         let mut caller = TcpStream::connect(leader).unwrap();
-        let head = Request::new(leader, line).head();
+        let head = Request::new(leader, line).with_local_token().head();
         caller.write_all(head.as_bytes()).unwrap();
         wait_for_metric(&cluster, 0, "pending_commands", 1);
         drop(caller);
@@ -80,7 +80,9 @@ fn a_forced_removal_is_lost_with_its_leader_and_works_when_repeated() {
         signal_during(&cluster, old, &remove, (Signal::KILL, &[leaving, third]));
     wait_for_metric(&cluster, old, "has_leader", 0);
     let line = format!("DELETE /api/v1/members/{}?force", leaving + 1);
-    let refusal = Request::new(&cluster.member(old).http, &line).send();
+    let refusal = Request::new(&cluster.member(old).http, &line)
+        .with_local_token()
+        .send();
     assert_eq!(refusal.unwrap().json()["error"], "UNAVAILABLE");
 
     // The old leader has the request in its log, so it must not win the election.

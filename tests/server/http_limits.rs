@@ -16,7 +16,7 @@ const READ: &str = "GET /api/v1/znodes/zookeeper";
 const WRITE: &str = "PUT /api/v1/znodes/a";
 
 fn request(cluster: &Cluster, line: &str) -> Request {
-    Request::new(&cluster.member(0).http, line)
+    Request::new(&cluster.member(0).http, line).with_local_token()
 }
 
 fn send(request: Request) -> Reply {

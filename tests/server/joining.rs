@@ -261,7 +261,7 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     let printed = refusal(0, &["cluster", "add", "2", &url]);
     assert!(printed.contains("keep one of them"), "{printed}");
     let server = &cluster.member(0).http;
-    let request = Request::new(server, "PUT /api/v1/members/2");
+    let request = Request::new(server, "PUT /api/v1/members/2").with_local_token();
     let reply = request
         .body(json!({ "url": url }).to_string())
         .send()

@@ -103,7 +103,8 @@ fn a_change_finds_the_leader_behind_a_balancer_and_no_other_cluster_accepts_it()
         let (code, _, why) = feed(&service, &["cluster", "raise-level"], b"");
         assert_eq!(code, Some(0), "{why}");
     }
-    let request = Request::new(&cluster.member(0).http, "DELETE /api/v1/members/3");
+    let request =
+        Request::new(&cluster.member(0).http, "DELETE /api/v1/members/3").with_local_token();
     let reply = request.headers(["Otterkeeper-Cluster: 00"]).send().unwrap();
     assert_eq!(
         reply.json()["message"],

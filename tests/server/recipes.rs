@@ -274,9 +274,7 @@ fn waiting_calls_learn_that_the_cluster_has_lost_its_data() {
         let options = options.session_timeout(Duration::from_secs(4));
         let client = Client::connect(options).await.unwrap();
         fill(&client, 50).await;
-        cluster.kill(0);
-        cluster.begin_afresh(0);
-        cluster.run(0);
+        cluster.begin_afresh();
         let (lock, job, data) = tokio::join!(
             client.lock("/l", ""),
             client.take("/q", ""),

@@ -19,6 +19,10 @@ impl Server {
         let mut cluster = Cluster::prepare(1, flags);
         let file = cluster.folder().join("settings.toml");
         fs::write(&file, settings).unwrap();
+        // Without a settings file, it needs no `cluster init`.
+        cluster.run(0);
+        cluster.wait(0);
+        cluster.stop(0);
         cluster.set_variable("OTTERKEEPER_CONFIG", file.to_str().unwrap());
         cluster.run(0);
         cluster.wait(0);
@@ -105,15 +109,14 @@ fn other_settings_are_named_and_stay_in_force() {
         "admin-token = 'old-token'\nheartbeat-ms = 50",
         &["--connections=7"],
     );
-    let changed = "connections = 1\nlogin-ms = 5\nmember-secret = 'new-secret'";
+    let changed = "admin-token = 'old-token'\nconnections = 1\nlogin-ms = 5";
+    let lines = server.reload(changed, "need a restart: login-ms\n");
+    assert!(lines.contains("found nothing to apply"), "{lines}");
     let lines = server.reload(
-        changed,
-        "need a restart: member-secret, admin-token, login-ms\n",
+        "member-secret = 'new-secret'",
+        "--admin-token needs a restart",
     );
-    assert!(
-        lines.contains("found nothing to apply") && !lines.contains("new-secret"),
-        "{lines}"
-    );
+    assert!(!lines.contains("new-secret"), "{lines}");
     let top = http(&server.cluster.member(0).http, "GET", "/api/v1/top");
     assert_eq!(top.unwrap().0, 401, "the token is still needed");
     assert!(
@@ -153,4 +156,13 @@ fn an_invalid_file_changes_nothing_but_the_audit_log_is_reopened() {
         };
         wait_until("the audit log is new", write, |exists| *exists);
     }
+}
+
+#[test]
+fn the_audit_log_may_be_in_a_new_data_directory() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    let audit_log = cluster.data(0).join("audit.log");
+    cluster.run_with(0, |server| server.arg("--audit-log").arg(&audit_log));
+    cluster.wait(0);
+    assert!(audit_log.exists());
 }

@@ -230,7 +230,7 @@ fn early_pongs_and_parts_go_only_to_clients_that_ask_for_them() {
         let long = (3, read(ReadKind::Exists, &"/a".repeat(20_000)));
         send(&mut busy, [get(), long, (EARLY_PING, Request::Ping)]);
         assert_eq!(replies(&mut current, 1).0, [EARLY_PING]);
-        assert_eq!(*busy.next_frame().into_data(), *EMPTY_PART);
+        assert_eq!(*busy.next_frame().into_data(), EMPTY_PART);
 
         drop(stalled);
         assert_eq!(replies(&mut busy, 3), (vec![2, 3, EARLY_PING], true));

@@ -331,9 +331,7 @@ fn work_fails_if_the_cluster_has_lost_its_data() {
     run(async {
         let client = connect(&cluster, Duration::from_secs(4)).await;
         fill(&client, &["job"; 50]).await;
-        cluster.kill(0);
-        cluster.begin_afresh(0);
-        cluster.run(0);
+        cluster.begin_afresh();
         let ended = client.work("/q", succeed, WorkOptions::new("")).await;
         assert_eq!(ended.unwrap_err().kind(), ErrorKind::Closed);
     });

@@ -229,15 +229,8 @@ async fn assemble(
         node: OnceCell::from(handle.clone()),
     });
     spawn_local(http::serve(http, site));
-    let (words, conf, users) = Default::default();
-    spawn_local(zookeeper::serve(
-        zk,
-        handle,
-        request_bytes,
-        words,
-        conf,
-        users,
-    ));
+    let (words, conf) = Default::default();
+    spawn_local(zookeeper::serve(zk, handle, request_bytes, words, conf));
     driver.run().await
 }
 

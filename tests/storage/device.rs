@@ -101,6 +101,7 @@ fn assert_damage_is_repaired(mount_options: &str) {
     let data = device.root.join("data");
     cluster.member_mut(0).data.clone_from(&data);
     cluster.run(0);
+    cluster.init();
     cluster.command(0, "create /kept precious");
 
     // The last write shares its page with space that the log has yet to use.

@@ -43,6 +43,7 @@ async fn a_runaway_queue_is_stopped_named_and_drained() {
     let mut cluster = Cluster::prepare_secure(3, "");
     cluster.add_settings(3, "memory-bytes = '128MiB'");
     cluster.run_all();
+    cluster.init();
     let limit = || metric(&cluster.member(0).http, "tree_limit_bytes");
     wait_until("the limit is known", limit, |limit| {
         *limit == Some(16 << 20)

@@ -65,7 +65,7 @@ fn start_with_default_timers() -> Cluster {
     let mut cluster = Cluster::prepare_secure(3, "");
     cluster.use_default_timers();
     cluster.run_all();
-    cluster.wait_all();
+    cluster.init();
     cluster
 }
 

@@ -8,7 +8,7 @@ use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
 const HOSTS: [&str; 2] = ["127.0.0.2", "127.0.0.3"];
-pub(crate) const STRANGER: &str = "127.0.0.9";
+const STRANGER: &str = "127.0.0.9";
 const DATA: [&str; 11] = [
     "GET /api/v1/znodes/secret",
     "PUT /api/v1/znodes/new",
@@ -52,7 +52,7 @@ fn turns_away(cluster: &Cluster, from: &str, request: &str, headers: &str) -> bo
 }
 
 /// The first server's reply to a request from this address.
-pub(crate) fn ask_from(cluster: &Cluster, from: &str, request: &str, headers: &str) -> String {
+fn ask_from(cluster: &Cluster, from: &str, request: &str, headers: &str) -> String {
     let to = &cluster.member(0).http;
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     let mut stream = runtime.block_on(async {

@@ -21,6 +21,7 @@ const BINARY: &str = "usr/bin/otterkeeper";
 const SETTINGS: &str = "etc/otterkeeper/otterkeeper.toml";
 /// Outside `PATH`, so that it hides no script of ZooKeeper.
 const SCRIPT: &str = "usr/share/otterkeeper/bin/zkServer.sh";
+const INSTALLER: &str = "usr/share/otterkeeper/bin/install-member";
 /// Where each shell looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "usr/share/bash-completion/completions/otterkeeper"),
@@ -84,6 +85,7 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
         // The server compares against this copy to recognise settings that nobody has edited.
         ("otterkeeper.toml", "usr/share/otterkeeper/otterkeeper.toml"),
         ("zkServer.sh", SCRIPT),
+        ("install-member", INSTALLER),
         (
             "otterkeeper.service",
             "usr/lib/systemd/system/otterkeeper.service",
@@ -131,7 +133,10 @@ fn set_modes(root: &Path) -> Result<()> {
     for path in files(root)? {
         let is_script =
             path.starts_with(root.join("DEBIAN")) && fs::read(&path)?.starts_with(b"#!");
-        let is_program = is_script || path.ends_with(BINARY) || path.ends_with(SCRIPT);
+        let is_program = is_script
+            || [BINARY, SCRIPT, INSTALLER]
+                .iter()
+                .any(|end| path.ends_with(end));
         let mode = if is_program { 0o755 } else { 0o644 };
         fs::set_permissions(&path, fs::Permissions::from_mode(mode))?;
         for folder in path

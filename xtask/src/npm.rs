@@ -151,6 +151,7 @@ fn inlined(name: &str, profile: &str, loader: &str) -> Result<String> {
 pub(crate) fn with_tools(step: Step, tarball: &Path, server: &Path) -> Result<Step> {
     Ok(step
         .env("OTTERKEEPER_TARBALL", tarball)
+        .env("XDG_STATE_HOME", crate::target("state"))
         .env("OTTERKEEPER_BIN", server)
         .env("OTTERKEEPER_PYTHON", install::python_with_pytest()?)
         .env("OTTERKEEPER_JEST", install::jest()?)

@@ -51,6 +51,9 @@ pub(crate) const LARGE_REPLY_CACHE_LEVEL: u32 = 6;
 
 /// The feature level from which a write needs no session.
 pub(crate) const SESSIONLESS_LEVEL: u32 = 6;
+/// The level from which the default memory budget holds, and founders on loopback authenticate
+/// each other.
+pub(crate) const SAFE_DEFAULTS_LEVEL: u32 = 7;
 
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
 pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;

@@ -7,7 +7,7 @@
 //! | Transition | Guard |
 //! |---|---|
 //! | a command starts, or fills the directory | `start::check` |
-//! | an empty server founds a cluster | `founding::founders` |
+//! | an empty server founds a cluster | `founding::founders`, `founding::init` |
 //! | an empty server joins, or waits | `founding::meet_cluster` |
 //! | a swapped server imports | `swap::import_if_chosen` |
 //! | a provisional cluster starts serving | `member::establish_if_joined` |
@@ -53,9 +53,11 @@ pub use self::changes::ChangeCheck;
 use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::demands::{Demands, PeerTrust};
+pub use self::founding::InitRefusal;
 pub use self::greeting::{Greeting, NoReply, Process};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
 pub use self::logins::Logins;
+pub use self::member::advice_on_removed_peers;
 pub use self::old_copies::Mark;
 use self::old_copies::{Acknowledged, Served};
 pub use self::record::{
@@ -64,7 +66,7 @@ pub use self::record::{
 pub use self::recruiting::Applicant;
 use self::rivals::Rival;
 pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor, recovery_prevails};
-pub use self::settings::{ClusterMemory, Intent, Settings, ZooKeeperFiles};
+pub use self::settings::{Intent, Settings, ZooKeeperFiles};
 pub use self::status::{Phase, Remedy, Status, add_command};
 use self::successor::Asking;
 pub use self::take_over::{
@@ -99,8 +101,10 @@ pub struct Lifecycle {
     twins: BTreeMap<NodeId, Twin>,
     contacts: Contacts,
     acknowledged: Acknowledged,
-    /// The connected peers that are empty, with the newest feature level that each supports.
-    empty_peers: BTreeMap<NodeId, (Founder, u32)>,
+    /// The greetings of the connected peers that are empty.
+    empty_peers: BTreeMap<NodeId, Greeting>,
+    /// The settings in which each connected member protects less than this one.
+    weaker_members: BTreeMap<NodeId, Vec<String>>,
     /// The last greeting from a member of a cluster, while this server is empty.
     met: Option<(Greeting, Time)>,
     /// The import that this server was chosen for, until a new round of greetings confirms it.
@@ -203,12 +207,13 @@ impl Lifecycle {
             Input::Unlinked(peer) => {
                 self.contacts.linked.remove(&peer);
                 self.empty_peers.remove(&peer);
+                self.weaker_members.remove(&peer);
             }
             Input::TakeOverRequest(request) => self.request_take_over(request),
             Input::AcceptLoginLoss(accepts) => self.take_over.accepts_login_loss = accepts,
             Input::ZooKeeper(observation) => self.observe(observation, node),
         }
-        self.found_if_all_empty();
+        self.found_by_itself();
         self.import_if_chosen();
         if let Some(node) = node {
             self.hear_answers(node);

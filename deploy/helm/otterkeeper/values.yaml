@@ -19,7 +19,7 @@ fullnameOverride: ""
 # To switch a running cluster to another Secret, copy the current values into it.
 existingSecret: ""
 
-# The only cluster that the pods may belong to. Usually empty: the chart remembers by itself that one exists.
+# The only cluster that the pods may belong to. Usually empty: only the first install founds one.
 clusterId: ""
 
 # Upgrade even if restarting a pod would stop the cluster, in order to repair a broken one.

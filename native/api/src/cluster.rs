@@ -65,6 +65,16 @@ impl Cluster {
             .max_by_key(|(_, report)| report.term)
     }
 
+    /// The last error at either end of a link, in parentheses after a space; empty without one.
+    #[must_use]
+    pub fn link_error(&self, one: u64, other: u64) -> String {
+        let error = |(from, to)| Some((from, self.link(from, to)?.error.as_ref()?));
+        let found = [(one, other), (other, one)].into_iter().find_map(error);
+        found.map_or_else(String::new, |(from, why)| {
+            format!(" (member {from} reports: {why})")
+        })
+    }
+
     /// A link, as the member at its `from` end reports it.
     #[must_use]
     pub fn link(&self, from: u64, to: u64) -> Option<&Link> {
@@ -194,6 +204,10 @@ pub struct Link {
     /// While the link is down: the time since the other member last answered, if it ever has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silent_ms: Option<u64>,
+    /// While the link is down: why this member's last attempt to connect has failed.
+    #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// Bytes of messages since the server started.
     pub sent_bytes: u64,
     pub received_bytes: u64,

@@ -245,6 +245,23 @@ fn leader(api: &mut Document) {
         .empty(AT_LEADER)
         .errors(ADMINISTRATION)
         .errors(&[(409, "No transfer is in progress.")]);
+    api.add("post /init", "Found a cluster")
+        .details(
+            "Founds a new, empty cluster if every server in the peer list answers and has no data. Never automate this: \
+             after a lost disk, it would replace the data by an empty tree.",
+        )
+        .empty((204, "The cluster has been founded."))
+        .empty((307, "The server with the lowest ID founds the cluster; `Location` has its address."))
+        .errors(ADMINISTRATION)
+        .errors(&[(409, "This server has a cluster, or must not found one; the message says why.")]);
+    api.add("delete /lock-wait", "End the wait after a restore")
+        .details(
+            "Lets a restored or recovered cluster serve at once. That is safe only if no client of the lost cluster still \
+             believes that it holds a lock.",
+        )
+        .empty((204, "The wait is over."))
+        .errors(ADMINISTRATION)
+        .errors(&[(409, "The cluster is not waiting.")]);
     api.add("post /feature-level", "Raise the feature level")
         .details(
             "Raises the cluster's feature level to the newest that the leader supports. Every member must be running and \

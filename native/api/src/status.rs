@@ -274,7 +274,11 @@ impl Warning {
     pub const RIVAL_CLUSTER: &str = "rival_cluster";
     /// ZooKeeper has accepted a write after the take-over.
     pub const LATE_WRITE: &str = "late_write";
-    /// A member has no secret, and any machine can reach it.
+    /// The server has refused changed settings or certificates, which a restart would apply.
+    pub const FAILED_RELOAD: &str = "failed_reload";
+    /// A secret is a path or a variable's name.
+    pub const UNSAFE_SETTING: &str = "unsafe_setting";
+    /// A member does not authenticate its peers.
     pub const UNPROTECTED_MEMBERSHIP: &str = "unprotected_membership";
     /// The server has lately refused a client at one of its limits.
     pub const REFUSED_CLIENTS: &str = "refused_clients";
@@ -293,19 +297,23 @@ impl Warning {
         Self::DAMAGE,
         "distance",
         Self::FAILED_LOOKUP,
+        Self::FAILED_RELOAD,
         "foreign_folder",
         Self::LATE_WRITE,
-        "open_member_port",
+        "no_administrator",
         "readable_secret",
         Self::REFUSED_CLIENTS,
         "repaired_damage",
         Self::RIVAL_CLUSTER,
+        "stale_peer_list",
         "stepped_clock",
         Self::TREE_FULL,
         Self::TREE_NEARLY_FULL,
         "twin",
         Self::UNPROTECTED_MEMBERSHIP,
+        Self::UNSAFE_SETTING,
         "waiting_server",
+        "weaker_member",
         "zookeeper_can_start",
     ];
 

@@ -101,7 +101,6 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
     findings.extend(config_writers(&running));
-    findings.extend(missing_logins(&running));
     findings.extend(mirror(&running));
     findings.extend(statuses(answers).filter_map(state));
     findings.extend(
@@ -280,23 +279,6 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
     })
 }
 
-/// The servers that let anonymous clients in, although others demand a login.
-fn missing_logins(running: &[(&String, &Status)]) -> Option<Finding> {
-    let servers = |requires_login| {
-        let all = running.iter();
-        let chosen = all.filter(|(_, status)| status.requires_login == Some(requires_login));
-        Vec::from_iter(chosen.map(|(server, _)| server.as_str())).join(", ")
-    };
-    let (open, closed) = (servers(false), servers(true));
-    (!open.is_empty() && !closed.is_empty()).then(|| {
-        let text = format!(
-            "clients must log in at {closed}, but get the same data without a login at {open}: \
-             give all members the same enforce-auth and users"
-        );
-        (Level::Warning, text)
-    })
-}
-
 /// Who may write `/zookeeper/config`, and so change the members or administer the cluster.
 fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
     let mut lists = running.iter().map(|(_, status)| &status.config_writers);
@@ -316,6 +298,8 @@ fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
         | Warning::LATE_WRITE
         | Warning::TREE_FULL
         | Warning::DAMAGE
+        | Warning::FAILED_RELOAD
+        | Warning::UNSAFE_SETTING
         | Warning::REFUSED_CLIENTS
         | Warning::UNPROTECTED_MEMBERSHIP => Level::Problem,
         _ => Level::Warning,
@@ -476,26 +460,6 @@ mod tests {
                 (Level::Warning, "h:2: look here"),
             ],
         );
-    }
-
-    #[test]
-    fn a_member_that_demands_no_login_is_named_if_another_does() {
-        let mut all = [
-            member(1, "leader"),
-            member(2, "follower"),
-            member(3, "follower"),
-        ];
-        let (leads, spare) = ((Level::Good, "is the leader"), (Level::Good, "1 more"));
-        for member in &mut all {
-            member["requires_login"] = json!(true);
-        }
-        check(&all, &[leads, spare]);
-        all[2]["requires_login"] = json!(false);
-        let open = (
-            Level::Warning,
-            "at h:1, h:2, but get the same data without a login at h:3",
-        );
-        check(&all, &[leads, spare, open]);
     }
 
     #[test]

@@ -373,11 +373,7 @@ impl LifecycleDriver {
     /// Enforces a default budget too, unless the cluster is old enough to have outgrown it. A peer
     /// cannot decide that in its handshake, because it may not have joined the cluster yet.
     pub(crate) fn effective(&self, mut budget: Budget) -> Budget {
-        let lifecycle = self.0.lifecycle.borrow();
-        budget.is_enforced |= lifecycle
-            .record()
-            .history()
-            .is_some_and(|history| history.limits_memory);
+        budget.is_enforced |= self.0.lifecycle.borrow().enforces_default_budget();
         budget
     }
 

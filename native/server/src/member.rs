@@ -2,8 +2,8 @@
 
 mod bind;
 mod client_listeners;
-mod cluster_memory;
 mod corruption;
+mod credentials;
 mod facts;
 mod import_once;
 mod load;
@@ -19,7 +19,6 @@ mod stray_data;
 use core::cell::{Cell, OnceCell};
 use core::net::SocketAddr;
 use core::time::Duration;
-use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -27,6 +26,7 @@ use std::sync::Arc;
 use anyhow::{Context, anyhow, bail, ensure};
 use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_node::node::NodeInput;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
@@ -119,13 +119,6 @@ impl Launch {
         })
     }
 
-    /// Names the file that the settings came from, beside which the member remembers its cluster.
-    #[must_use]
-    pub fn with_settings_file(mut self, file: Option<&Path>) -> Self {
-        self.server.cluster_memory = file.and_then(cluster_memory::beside);
-        self
-    }
-
     /// Sets how SIGHUP reads the settings again.
     #[must_use]
     pub fn reloading(
@@ -144,11 +137,13 @@ impl Launch {
         colours: bool,
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<ExitCode> {
-        let server = self.server;
+        let mut server = self.server;
         let last_lines = logging::start(server.log_level, server.log_json, colours)?;
         for warning in warnings.iter().chain(&self.notes).chain(&self.unused_keys) {
             tracing::warn!("{warning}");
         }
+        server.security.is_for_tests = peer_proxy.is_some();
+        start::load_local_token(&mut server);
         // One thread owns the node and every connection, so that they need no locks.
         let runtime = tokio::runtime::LocalRuntime::new()?;
         match runtime.block_on(serve(server, self.source, self.follower, peer_proxy)) {
@@ -180,7 +175,7 @@ async fn serve(
 ) -> anyhow::Result<Ending> {
     // Loading can take long, and a SIGHUP meanwhile must not end the process.
     let source = Rc::new(source);
-    let reloadable = reload::listen(Rc::clone(&source), &server)?;
+    let hangup = signal(SignalKind::hangup())?;
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
     let mut start = Start::check(&server, &intent)?;
     if !start.has_cluster && server.predecessor.is_from_zoo_cfg {
@@ -192,19 +187,23 @@ async fn serve(
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     pauses::start()?;
-    start_audit_log(&server)?;
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
     let unusable = || unusable(&server);
     let wait_for_space = WaitForSpace::default();
     let (peers, store) = open_directory(&server, start, intent, &ports, &wait_for_space)?;
+    // The log may be in the data directory, which must be empty when it is first opened.
+    start_audit_log(&server)?;
     let Ports {
         endpoint,
         http,
         side,
         zookeeper,
+        announcement: _announcement,
     } = ports;
-    peers.listens_at(http.local_addr()?);
+    let address = http.local_addr()?;
+    peers.listens_at(address);
+    let reloadable = reload::listen(hangup, Rc::clone(&source), &server, &peers);
     tracing::info!("{}", budget::describe(server.memory_bytes));
     foreign_folder::examine(&server.data);
     peers.set_budget(Budget::new(server.memory_bytes));
@@ -221,7 +220,7 @@ async fn serve(
     let (at, shown) = (Rc::clone(&endpoint), (Rc::clone(&site), monitor.clone()));
     spawn_local(http::serve_behind(at, http, side, shown));
     peers.dial();
-    tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
+    tracing::info!(member = %id, http = %address, zookeeper = server.zk_listen, "started");
     service_manager::ready();
 
     let cluster = tokio::select! {
@@ -232,7 +231,6 @@ async fn serve(
     };
     let boot = async {
         import_once::spend(&server).await?;
-        cluster_memory::write(&server, peers.lifecycle()).await;
         let store = match store {
             Some(store) => Ok(store),
             None => reopen_store(&server, &peers, &wait_for_space).await,
@@ -240,7 +238,7 @@ async fn serve(
         let started = start_node(&server, &cluster, store.with_context(unusable)?, &peers);
         let (driver, node, scrubber) = started.await.with_context(unusable)?;
         wait_for_space.set(true);
-        node.set_limits(server.limits, peers.budget().enforced_share());
+        node.set_limits(server.limits, peers.budget().share());
         reload::follow(reloadable, &node);
         membership::watch_over(&peers, &node);
         peers.lifecycle().attach(node.clone());
@@ -268,12 +266,10 @@ async fn serve(
     // The cell is set here only, so this cannot fail.
     let _ = site.node.set(node.clone());
     let conf = listed_settings(&server, zookeeper.first());
-    let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(
         node.clone(),
         server.node.request_bytes,
-        (words, conf),
-        users,
+        (server.words.clone(), conf),
     );
     monitor.set_extensions(server.clickhouse_extensions);
     monitor.set_listen_backlog(server.zk_listen_backlog);
@@ -372,10 +368,10 @@ async fn start_node(
         node: node.clone(),
         data: server.data.clone(),
         disk_reserve: server.disk_reserve,
-        budget: peers.budget(),
+        peers: peers.clone(),
         snapshot: Cell::default(),
     });
-    node.hear(NodeInput::MemoryShare(host.budget.enforced_share()));
+    node.hear(NodeInput::MemoryShare(peers.budget().enforced_share()));
     // The first step must know whether the disk is full.
     host.report_disk_space().await;
     spawn_local(Rc::clone(&host).report());

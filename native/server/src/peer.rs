@@ -101,6 +101,7 @@ struct Peer {
     listed: String,
     /// Where this member reached the peer last; empty if only the peer has dialled.
     dialled: RefCell<String>,
+    last_error: RefCell<Option<String>>,
     /// The addresses that the peer advertised in its last handshake.
     advertised: RefCell<Advertised>,
     lanes: [Lane; 2],
@@ -296,6 +297,7 @@ impl Peer {
             address: RefCell::new(address.to_owned()),
             listed: listed.to_owned(),
             dialled: RefCell::default(),
+            last_error: RefCell::default(),
             advertised: RefCell::default(),
             process: RefCell::default(),
             clock: Cell::default(),

@@ -2,11 +2,11 @@
 //! prove. `net` implements TLS, and enforces the rules together with `api`.
 
 pub(crate) mod access_table;
+pub mod local_token;
 pub mod login;
+mod secrets;
 
-use core::fmt;
 use core::net::IpAddr;
-use std::fs;
 use std::path::PathBuf;
 
 use otterkeeper_node::request::Identity;
@@ -14,8 +14,9 @@ use otterkeeper_node::service::acl::SUPER;
 use sha2::{Digest, Sha256};
 
 use self::login::Logins;
+pub use self::secrets::Secret;
+pub(crate) use self::secrets::{Secrets, SharedSecrets, Users};
 use crate::os::address::host_of;
-use crate::os::text_file::text_of;
 
 /// The settings that protect a server.
 #[derive(Clone, Default, Debug)]
@@ -32,12 +33,13 @@ pub struct Security {
     pub allows_plain_clients: bool,
     /// Whether members may connect without TLS, secret or certificate anyway.
     pub allows_plain_members: bool,
-    /// The shared secret by which members authenticate each other.
-    pub member_secret: Option<Secret>,
+    pub(crate) secrets: SharedSecrets,
+    /// The token that this user's servers share, if this one listens on loopback.
+    pub(crate) local_token: Option<Secret>,
+    /// Whether `local_token` makes an administrator.
+    pub(crate) accepts_local_token: bool,
     /// The authorities whose certificates only members have.
     pub member_authorities: Option<PathBuf>,
-    /// The token that makes the sender of an HTTP request an administrator.
-    pub admin_token: Option<Secret>,
     /// The subjects of the certificates that make a client an administrator.
     pub admin_certificates: Vec<String>,
     /// HOST:PORT of the only port that accepts administration.
@@ -46,12 +48,6 @@ pub struct Security {
     pub closed: Vec<Part>,
     /// Whether members may connect without TLS if they prove the secret.
     pub(crate) allows_plain_members_with_secret: bool,
-    /// Accepted in addition to `member_secret`, while that is being changed.
-    pub(crate) other_member_secrets: Vec<Secret>,
-    /// Accepted in addition to `admin_token`, while that is being changed.
-    pub(crate) other_admin_tokens: Vec<Secret>,
-    /// Whether other machines reach the port for members, and need neither secret nor certificate.
-    pub(crate) has_open_member_port: bool,
     /// The warning about secrets in files that every user can read.
     pub(crate) readable_secrets: Option<String>,
     /// Whether the port of `zk-listen` accepts TLS, if that differs from the HTTP port.
@@ -113,7 +109,8 @@ pub enum ClientCertificates {
 }
 
 /// A part of the HTTP port that can be closed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Part {
     /// `/metrics`
     Metrics,
@@ -123,73 +120,32 @@ pub enum Part {
     Status,
 }
 
-/// A string that is never shown.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(String);
-
-impl Secret {
-    /// Reads a secret: the value itself, or `@FILE` for a file that holds it.
-    ///
-    /// # Errors
-    /// If the file cannot be read, or the secret is empty.
-    pub fn read(text: &str) -> Result<Self, String> {
-        let bytes;
-        let text = match text.strip_prefix('@') {
-            Some(file) => {
-                bytes = fs::read(file).map_err(|error| format!("@{file}: {error}"))?;
-                text_of(&bytes).map_err(|why| format!("@{file}: {why}"))?
-            }
-            None => text,
-        };
-        match text.trim_start_matches('\u{FEFF}').trim() {
-            "" => Err("is empty".into()),
-            value => Ok(Self(value.to_owned())),
-        }
-    }
-
-    /// The value, without a byte-order mark and surrounding whitespace. It must not reach a log or
-    /// an error.
-    pub(crate) fn text(&self) -> &str {
-        &self.0
-    }
-
-    /// The value as a bearer token.
-    ///
-    /// # Errors
-    /// If an HTTP header cannot carry it.
-    pub fn token(&self) -> Result<&str, &'static str> {
-        let is_allowed = |byte: u8| byte.is_ascii_graphic() || matches!(byte, b' ' | b'\t');
-        if self.text().bytes().all(is_allowed) {
-            Ok(self.text())
-        } else {
-            Err(
-                "must be one line of ASCII, because it is sent in an HTTP header: generate one \
-             with `openssl rand -hex 32`",
-            )
-        }
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("(secret)")
-    }
-}
-
 impl Security {
-    /// Whether the settings say who administers. Otherwise, the members' machines do.
-    pub(crate) const fn guards_administration(&self) -> bool {
+    /// Whether the settings have a token or a certificate for administrators.
+    pub(crate) fn has_admin_credentials(&self) -> bool {
+        self.secrets.read().admin_token.is_some() || !self.admin_certificates.is_empty()
+    }
+
+    /// Whether the settings name administrators, or a port for them.
+    pub(crate) fn guards_administration(&self) -> bool {
         self.has_admin_credentials() || self.admin_listen.is_some()
     }
 
-    /// Whether administrators must show a token or a certificate.
-    pub(crate) const fn has_admin_credentials(&self) -> bool {
-        self.admin_token.is_some() || !self.admin_certificates.is_empty()
+    /// What to set, if neither a token nor a certificate makes an administrator.
+    pub(crate) fn lack_of_administrator(&self) -> Option<&'static str> {
+        (!self.has_admin_credentials() && !self.accepts_local_token).then_some(
+            "this server has no administrator: generate a token with `openssl rand -hex 32`, and \
+             restart each server with it in --admin-token",
+        )
     }
 
     pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
+        let secrets = self.secrets.read();
+        let local = self.local_token.iter().filter(|_| self.accepts_local_token);
+        let mut tokens = local
+            .chain(&secrets.admin_token)
+            .chain(&secrets.other_admin_tokens);
         // Compare hashes, so that timing does not reveal how much of a token is right.
-        let mut tokens = self.admin_token.iter().chain(&self.other_admin_tokens);
         tokens.any(|token| Sha256::digest(token.text()) == Sha256::digest(given.trim_ascii()))
     }
 
@@ -199,8 +155,8 @@ impl Security {
     }
 
     /// Whether members authenticate each other.
-    pub(crate) const fn guards_members(&self) -> bool {
-        self.member_secret.is_some() || self.member_authorities.is_some()
+    pub(crate) fn guards_members(&self) -> bool {
+        self.secrets.read().member_secret.is_some() || self.member_authorities.is_some()
     }
 
     /// The identities that a certificate with this subject gives to a client.
@@ -225,7 +181,8 @@ impl Security {
 
     /// Adds an error to `wrong` for each invalid or conflicting setting.
     pub(crate) fn check(&self, wrong: &mut Vec<String>) {
-        if let Some(Err(why)) = self.admin_token.as_ref().map(Secret::token) {
+        let secrets = self.secrets.read().clone();
+        if let Some(Err(why)) = secrets.admin_token.as_ref().map(Secret::token) {
             wrong.push(format!("--admin-token {why}"));
         }
         self.logins.check(wrong);
@@ -236,15 +193,15 @@ impl Security {
             }
         };
         demand(
-            self.member_secret.is_some() || self.other_member_secrets.is_empty(),
+            secrets.member_secret.is_some() || secrets.other_member_secrets.is_empty(),
             "--accept-member-secret needs --member-secret",
         );
         demand(
-            self.admin_token.is_some() || self.other_admin_tokens.is_empty(),
+            secrets.admin_token.is_some() || secrets.other_admin_tokens.is_empty(),
             "--accept-admin-token needs --admin-token",
         );
         demand(
-            self.member_secret.is_some() || !self.allows_plain_members_with_secret,
+            secrets.member_secret.is_some() || !self.allows_plain_members_with_secret,
             "--allow-plain members-with-secret needs --member-secret",
         );
         demand(
@@ -307,38 +264,6 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_secret_is_read_and_never_shown() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("secret");
-        fs::write(&file, "otter raft\r\n").unwrap();
-        let secret = Secret::read(&format!("@{}", file.display())).unwrap();
-        fs::write(&file, "\n").unwrap();
-        let empty = Secret::read(&format!("@{}", file.display()));
-        assert_eq!(secret.text(), "otter raft");
-        assert_eq!(format!("{secret:?}"), "(secret)");
-        assert_eq!(empty, Err("is empty".into()));
-        assert!(Secret::read("@/none").unwrap_err().starts_with("@/none: "));
-    }
-
-    #[test]
-    fn secret_files_are_read_as_editors_save_them() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("secret");
-        let read = |bytes: &[u8]| {
-            fs::write(&file, bytes).unwrap();
-            Secret::read(&format!("@{}", file.display()))
-        };
-        for saved in ["\u{FEFF}a b\r\n", "a b \t\n  \n", "\n a b\u{A0}"] {
-            assert_eq!(read(saved.as_bytes()).unwrap().token(), Ok("a b"));
-        }
-        assert_eq!(read("\u{FEFF} \n".as_bytes()), Err("is empty".into()));
-        assert!(read(b"\xFF\xFEa\0").unwrap_err().contains("UTF-16"));
-        for unfit in ["p\u{E4}ss", "two\nlines"] {
-            assert!(read(unfit.as_bytes()).unwrap().token().is_err());
-        }
-    }
 
     #[test]
     fn a_certificate_is_an_identity() {

@@ -20,6 +20,7 @@ use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::Span;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::members::Configuration;
 use serde::Deserialize;
@@ -34,7 +35,7 @@ pub use self::zookeeper::zoo_cfg::Surroundings;
 pub use self::zookeeper::zoo_cfg::ZooCfg;
 pub(crate) use self::zookeeper::zoo_cfg::ZooServer;
 pub use self::zookeeper::zoo_cfg::control;
-pub(crate) use self::zookeeper::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
+pub(crate) use self::zookeeper::zoo_cfg::{QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 use otterkeeper_node::service::tree::Tree;
@@ -42,8 +43,10 @@ use otterkeeper_node::service::tree::Tree;
 use self::setting::Value;
 use crate::driver::budget;
 use crate::os::address::{host_of, is_any};
-use crate::security::is_loopback;
 use crate::storage::identity::RandomId;
+
+/// The key that marks settings of which some come from a file.
+const FILE: &str = "config";
 
 /// Values that were given for settings, by the name of the setting and not yet checked.
 #[derive(Deserialize, Default, Clone, Debug)]
@@ -79,6 +82,7 @@ impl Settings {
             );
         }
         file.0.extend(self.0);
+        file.0.insert(FILE, Vec::new());
         Ok(file)
     }
 
@@ -94,11 +98,29 @@ impl Settings {
         given.unwrap_or_else(|| Setup::new().node.request_bytes)
     }
 
+    /// The longest session timeout, regardless of whether the other settings are complete.
+    pub fn session_max(&self) -> Span {
+        let given = self
+            .given("session-max-ms")
+            .and_then(|text| text.parse().ok());
+        given.map_or_else(|| Setup::new().node.session_max, Span::from_ms)
+    }
+
+    /// The IDs in the peer list, unchecked.
+    pub fn peers(&self) -> impl Iterator<Item = NodeId> {
+        let peers = self.0.get("peer").into_iter().flatten();
+        peers.filter_map(|peer| Some(table::parse_peer(peer)?.0))
+    }
+
     /// Adds the settings of a `zoo.cfg`. A setting that has a value already keeps it.
     pub fn over_zoo_cfg(self, cfg: &ZooCfg) -> Self {
-        let mut values = cfg.settings.clone();
-        values.extend(self.0);
-        Self(values)
+        self.over(Self(cfg.settings.clone()))
+    }
+
+    /// Adds other settings. A setting that has a value already keeps it.
+    pub fn over(self, mut other: Self) -> Self {
+        other.0.extend(self.0);
+        other
     }
 
     /// Closes the AdminServer's port if `zoo.cfg` only implies it, and returns its address.
@@ -179,11 +201,11 @@ impl Settings {
         }
         let server = &mut setup;
         let id = server.node.id;
+        server.has_settings_file = self.0.contains_key(FILE);
         server.is_alone = server.members.is_empty() && !server.joins && server.cluster_id.is_none();
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.readable_secrets = self.readable_secrets();
-        security.has_open_member_port = !security.guards_members() && !is_loopback(&server.listen);
         let own = server.advertise.as_ref().or(server.members.get(&id));
         server
             .members
@@ -399,8 +421,6 @@ fn arg(setting: &Setting) -> Arg {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_node::base::time::Span;
-
     use otterkeeper_node::config::NodeConfig;
 
     use super::*;
@@ -541,7 +561,7 @@ mod tests {
         let sample = sample.expect("there is a sample").replace("\"@", "\"");
         let setup = parse(&sample).unwrap().into_setup().unwrap();
         assert_eq!(setup.members.len(), 3);
-        assert!(!setup.security.has_open_member_port);
+        assert!(setup.security.guards_members());
     }
 
     #[test]

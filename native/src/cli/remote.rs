@@ -17,6 +17,7 @@ use otterkeeper_client::{Acl, Client, ClientError, ConnectOptions};
 use otterkeeper_node::request::{Error, Request};
 use otterkeeper_node::service::path::MIRROR;
 use otterkeeper_server::os::quoting::shell_word;
+use otterkeeper_server::security::Secret;
 use serde_json::json;
 
 use self::advice::{explain, explain_connect};
@@ -68,7 +69,8 @@ pub(crate) struct Remote {
         value_parser = or_milliseconds
     )]
     timeout: Duration,
-    /// Credentials to authenticate with, such as digest:USER:PASSWORD. Can be repeated.
+    /// Credentials to authenticate with, such as digest:USER:PASSWORD, or token:@FILE for
+    /// an administrator. Can be repeated.
     #[arg(
         long,
         env = "OTTERKEEPER_AUTH",
@@ -272,8 +274,12 @@ pub(crate) fn auth(text: &str) -> Result<Auth, String> {
     let (scheme, proof) = text
         .split_once(':')
         .ok_or("expected SCHEME:CREDENTIALS, such as digest:user:password")?;
+    let proof = match scheme {
+        "token" => Secret::read(proof)?.token()?.to_owned(),
+        _ => proof.to_owned(),
+    };
     Ok(Auth {
         scheme: scheme.to_owned(),
-        proof: proof.to_owned(),
+        proof,
     })
 }

@@ -5,7 +5,7 @@ import { after, before, describe } from "node:test";
 
 import { mainTest, test } from "../support/suite.mjs";
 import { LIMIT, until } from "../support/tab.mjs";
-import { HEARTBEAT_MS, cluster } from "../../javascript/servers.mjs";
+import { HEARTBEAT_MS, cluster, localToken } from "../../javascript/servers.mjs";
 
 /** A story that takes longer than this hangs. */
 const HANGS = 10 * 60_000;
@@ -53,6 +53,7 @@ export function live({ browser }) {
     const put = async (path, data) => assert.ok((await servers.ask(1, `znodes${path}?parents`, { method: "PUT", body: data })).ok);
     const unlock = async (page) => {
       await page.getByTestId("live-sign-in").click();
+      await page.getByTestId("live-token").fill(localToken());
       await page.getByTestId("live-unlock").click();
       await page.getByTestId("live-sign-out").waitFor();
     };

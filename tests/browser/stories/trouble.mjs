@@ -11,7 +11,7 @@ import { describe } from "node:test";
 
 import { axe, barriers } from "./access.mjs";
 import { launch } from "../../javascript/process.mjs";
-import { cluster, lease } from "../../javascript/servers.mjs";
+import { cluster, lease, localToken } from "../../javascript/servers.mjs";
 import { safetyTest, test } from "../support/suite.mjs";
 import { LIMIT, drop, until } from "../support/tab.mjs";
 
@@ -68,7 +68,7 @@ export function trouble({ browser }) {
       return page;
     }
 
-    async function signIn(page, fields = {}) {
+    async function signIn(page, fields = { token: localToken() }) {
       await page.getByTestId("live-sign-in").click();
       for (const [name, text] of Object.entries(fields)) await page.getByTestId(`live-${name}`).fill(text);
       await page.getByTestId("live-unlock").click();
@@ -232,7 +232,8 @@ export function trouble({ browser }) {
       await says(page, "recorded", "recorded by 3 nodes");
       await page.getByTestId("newest").click();
       await says(page, "quorum", "3 of 3 connected");
-      await drop(page, Buffer.from(await (await servers.ask(own, "flight")).arrayBuffer()));
+      const headers = { Authorization: `Bearer ${localToken()}` };
+      await drop(page, Buffer.from(await (await servers.ask(own, "flight", { headers })).arrayBuffer()));
       await says(page, "recorded", "recorded by one node");
       await page.getByTestId("newest").click();
       await page.waitForSelector(`#node-${other}[data-role="unknown"]`);

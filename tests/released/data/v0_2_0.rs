@@ -1,8 +1,6 @@
 //! What 0.2.0 left at feature level 6: an ordinary cluster, and one with HTTP writes, silent
 //! sessions and settings files.
 
-use std::fs;
-
 use otterkeeper_tests::process::wait_until;
 use serde_json::json;
 
@@ -46,16 +44,11 @@ fn http_writes_silent_sessions_and_many_replies_are_kept() {
 }
 
 #[test]
-fn a_member_that_has_lost_its_directory_remembers_its_cluster() {
+fn a_member_that_has_lost_its_directory_founds_no_cluster() {
     let (_ports, mut cluster) = MARKED.prepare();
     let settings = cluster.folder().join("1.toml");
-    // The file ends with the absolute path of the data directory.
-    let memory = settings.with_added_extension("cluster");
-    let text = fs::read_to_string(&memory).unwrap();
-    let (head, _) = text.split_once(" /").unwrap();
-    fs::write(memory, format!("{head} {}\n", cluster.data(0).display())).unwrap();
     cluster.wipe(0, false);
     cluster.run_with(0, |server| server.arg("--config").arg(&settings));
     let log = || cluster.log(0);
-    wait_until("it waits", log, |log| log.contains("1.toml.cluster"));
+    wait_until("it waits", log, |log| log.contains("otterkeeper restore"));
 }

@@ -53,7 +53,10 @@ impl Operator {
         Self {
             members: BTreeMap::new(),
             addresses,
-            variables: vec![("PATH", format!("{}:{inherited}", folder.path().display()))],
+            variables: vec![
+                ("PATH", format!("{}:{inherited}", folder.path().display())),
+                ("XDG_STATE_HOME", folder.path().display().to_string()),
+            ],
             access: BTreeMap::new(),
             folder,
         }

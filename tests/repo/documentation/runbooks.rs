@@ -310,11 +310,7 @@ fn a_cluster_begins_afresh_only_on_purpose() {
     machines
         .operator
         .type_in("# On every machine\nsystemctl start otterkeeper");
-    (1..=3).for_each(|id| {
-        machines
-            .operator
-            .wait_for_log(id, "otterkeeper.toml.cluster")
-    });
+    (1..=3).for_each(|id| machines.operator.wait_for_log(id, "Only for a new cluster"));
     machines.follow("begin-afresh");
     machines.wait_for_voters(&[1, 2, 3]);
     machines.operator.type_in("otterkeeper create /old");

@@ -75,6 +75,8 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("DELETE /api/v1/sessions/{id}", Administration),
     ("POST /api/v1/leader", Administration),
     ("DELETE /api/v1/leader", Administration),
+    ("POST /api/v1/init", Administration),
+    ("DELETE /api/v1/lock-wait", Administration),
     ("POST /api/v1/feature-level", Administration),
     ("POST /api/v1/take-over", Administration),
     ("DELETE /api/v1/take-over", Administration),

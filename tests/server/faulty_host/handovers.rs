@@ -22,6 +22,7 @@ fn a_page_that_asks_a_follower_learns_that_a_slow_transfer_has_succeeded() {
 
     let address = &cluster.member(successor).http;
     let reply = Request::new(address, "POST /api/v1/leader")
+        .with_local_token()
         .headers([
             format!("Host: {address}"),
             format!("Origin: http://{address}"),

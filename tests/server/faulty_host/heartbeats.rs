@@ -88,7 +88,7 @@ fn certificates_are_reloaded_on_another_thread() {
     let mut cluster = Cluster::prepare_secure(1, "");
     use_faulty_disks(&mut cluster);
     cluster.run(0);
-    cluster.wait_all();
+    cluster.init();
     cluster.credentials().renew(1);
     signal(cluster.process(0), Signal::HUP);
     cluster.wait_for_log(0, "new connections use them");

@@ -17,6 +17,7 @@ fn member() -> Cluster {
     cluster.set_variable("LD_PRELOAD", &library);
     cluster.set_variable("OTTERKEEPER_DISK", &switch);
     cluster.run(0);
+    cluster.init();
     cluster.command(0, "create /kept precious");
     file_in(&cluster.data(0).join("log"), "2.wal");
     cluster

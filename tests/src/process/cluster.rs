@@ -212,13 +212,6 @@ impl Cluster {
         std::fs::remove_dir_all(self.data(number)).expect("it has a disk");
     }
 
-    /// Empties a stopped member of a secure cluster, so that it founds a new one.
-    pub fn begin_afresh(&mut self, number: usize) {
-        self.wipe(number, false);
-        let memory = self.folder().join(format!("{}.toml.cluster", number + 1));
-        std::fs::remove_file(memory).expect("it remembers its cluster");
-    }
-
     /// Copies the data of a member that is not running. The result puts the copy back.
     pub fn copy(&self, number: usize) -> impl Fn() + use<> {
         let disk = self.data(number);

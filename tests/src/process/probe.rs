@@ -4,10 +4,10 @@ use otterkeeper_rig::wire::Jute;
 
 use super::Request;
 
-/// Status and body of the reply to an HTTP request; `None` without a server.
+/// Status and body of the reply to a request of the servers' user; `None` without a server.
 #[must_use]
 pub fn http(address: &str, method: &str, path: &str) -> Option<(u16, String)> {
-    let request = Request::new(address, &format!("{method} {path}"));
+    let request = Request::new(address, &format!("{method} {path}")).with_local_token();
     request.send().ok().map(|reply| (reply.code, reply.body))
 }
 

@@ -4,6 +4,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
 
 use otterkeeper_client::{Tls, dial};
+use otterkeeper_server::security::local_token;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
@@ -54,6 +55,14 @@ impl Request {
         let lines = lines.into_iter().map(|line| line.as_ref().to_owned());
         self.headers.extend(lines);
         self
+    }
+
+    /// Adds the local token wherever the command line would send it.
+    pub fn with_local_token(self) -> Self {
+        let path = self.line.split(' ').nth(1).unwrap_or_default();
+        let server = self.address.parse().ok();
+        let token = server.and_then(|server| local_token::authorization(server, path));
+        self.headers(token.map(|token| format!("Authorization: {token}")))
     }
 
     /// Sets the body.

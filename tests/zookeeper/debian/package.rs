@@ -38,34 +38,42 @@ fn the_sample_founds_a_cluster_only_without_zookeeper() {
     machine.serves("zookeeper");
     machine.refuses_the_sample();
     machine.run("apt-get purge -y zookeeper zookeeperd; systemctl start otterkeeper");
+    let token = "--admin-token @/etc/otterkeeper/admin-token";
+    machine.run(&format!("otterkeeper cluster init {token}"));
     machine.serves("otterkeeper");
     machine.create("new");
 
-    // The other machine is a folder here.
-    let secrets = blocks_of("docs/deploy.md", "install").concat();
-    machine.run(&format!(
-        "ssh() {{ shift; mkdir -p /other/etc/otterkeeper; eval \"${{*/\\/etc//other/etc}}\"; }}
-         {secrets}
-         runuser -u otterkeeper cmp member-secret /other/etc/otterkeeper/member-secret
-         runuser -u otterkeeper cmp admin-token /other/etc/otterkeeper/admin-token
-         sed -i.old 's/^# member-secret/member-secret/' {SETTINGS}
-         systemctl restart otterkeeper"
-    ));
+    // With data, even the sample starts beside ZooKeeper.
+    machine.run("mkdir -p /var/lib/zookeeper/version-2; systemctl restart otterkeeper");
     machine.serves("otterkeeper");
-    let report = machine.attempt("otterkeeper doctor").1;
+    machine.has(&["new"]);
+}
+
+#[test]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
+fn the_manual_starts_a_prepared_member() {
+    let Some(machine) = Container::new() else {
+        return;
+    };
+    machine.serves("zookeeper");
+    let commands = blocks_of("docs/deploy.md", "start").concat();
+    let commands = commands.replace(" keeper2 keeper3", "");
+    let own = commands
+        .lines()
+        .filter(|line| !line.contains("keeper2") && !line.contains("keeper3"));
+    let report = machine.run(&format!(
+        "apt-get purge -y zookeeper zookeeperd
+         apt-get install -y /otterkeeper.deb
+         ssh() {{ shift; \"$@\"; }}
+         {}",
+        Vec::from_iter(own)
+            .join("\n")
+            .replace("keeper1", "localhost")
+    ));
     assert!(
         report.contains("is the leader") && !report.contains("secret"),
         "{report}"
     );
-
-    // With data, even the sample starts beside ZooKeeper.
-    machine.run(&format!(
-        "mv {SETTINGS}.old {SETTINGS}
-         mkdir -p /var/lib/zookeeper/version-2
-         systemctl restart otterkeeper"
-    ));
-    machine.serves("otterkeeper");
-    machine.has(&["new"]);
 }
 
 #[test]

@@ -115,6 +115,7 @@ fn in_browser(what: &str, file: &str, chromium: &Path) -> Result<Step> {
     Ok(node_tests(what, Path::new("node"), file)
         .env("TMPDIR", install::browser::temp_folder(chromium)?)
         .env("OTTERKEEPER_CHROMIUM", chromium)
+        .env("XDG_STATE_HOME", crate::target("state"))
         .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
         .env("OTTERKEEPER_AXE", install::axe()?))
 }

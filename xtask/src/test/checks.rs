@@ -100,9 +100,10 @@ fn ruff(what: &str) -> Result<()> {
 fn shellcheck(what: &str) -> Result<()> {
     let scripts = [
         "deploy/zkServer.sh",
+        "deploy/install-member",
         "deploy/helm/otterkeeper/files/backup.sh",
         "deploy/helm/otterkeeper/files/bitnami.sh",
-        "deploy/helm/otterkeeper/files/check-founded.sh",
+        "deploy/helm/otterkeeper/files/init.sh",
         "deploy/helm/otterkeeper/files/check-rollout.sh",
         "deploy/helm/otterkeeper/files/check-size.sh",
         "deploy/helm/otterkeeper/files/hook.sh",

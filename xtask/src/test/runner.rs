@@ -114,6 +114,7 @@ impl Runner {
             .args(&["--run-ignored", ignored, "-E", filter])
             .envs(std::env::current_exe().map(|program| ("XTASK", program)))
             .env("VERSUS", crate::target("fresh/versus"))
+            .env("XDG_STATE_HOME", crate::target("state"))
             .env("OTTERKEEPER_BIN", &self.server);
         run_with_profile(report, adjust(step), profile);
     }

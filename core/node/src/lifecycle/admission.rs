@@ -94,6 +94,7 @@ impl Lifecycle {
         self.refuse_stranger(peer, node)?;
         self.clear_twin(peer);
         self.note_logins(peer);
+        self.note_demands(peer);
         if node.configuration_index() < since {
             self.emit(Output::Reach(peer.members.clone()));
         }

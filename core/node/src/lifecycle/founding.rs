@@ -7,16 +7,28 @@ use alloc::vec::Vec;
 
 use super::greeting::Greeting;
 use super::record::{Cluster, Founder, History, Origin, State};
-use super::settings::ClusterMemory;
 use super::{Lifecycle, Output};
-use crate::base::id::Index;
-use crate::base::time::Span;
-use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::base::id::{Index, NodeId};
+use crate::base::time::{Span, Time};
+use crate::config::{FEATURE_LEVEL, Flaw, SAFE_DEFAULTS_LEVEL};
 use crate::members::{Configuration, Member, MemberRole};
 
 /// The shortest discovery with `auto-join`, whose clusters outgrow their peer lists unattended.
 const AUTO_JOIN_DISCOVERY: Span = Span::from_ms(2_000);
 const ADVISER_LOST_AFTER: Span = Span::from_ms(3_000);
+
+/// Why `cluster init` founds no cluster.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum InitRefusal {
+    /// This server belongs to one already.
+    Exists,
+    /// Its settings or its history forbid it, for this reason.
+    Forbidden(String),
+    /// Only this server, which has the lowest ID, founds the cluster.
+    AskFirst(NodeId),
+    /// It may succeed later.
+    NotYet(String),
+}
 
 impl Lifecycle {
     /// Whether this server has no cluster, and may not found an empty one.
@@ -29,19 +41,15 @@ impl Lifecycle {
         self.record.history().is_none() && !may_found
     }
 
-    pub(super) fn settings_allow_founding(&self) -> bool {
-        let settings = &self.settings;
-        // A packaged server starts alone, and gets its peers later. So a `ClusterMemory` from
-        // running alone does not stop it from founding a cluster with them.
-        let remembers = (settings.memory.as_ref())
-            .is_some_and(|memory| !memory.was_alone || settings.listed.len() == 1)
-            && !self.has_planted_bug(Flaw::ClusterForgotten);
-        !settings.joins && settings.cluster_id.is_none() && !remembers
+    pub(super) const fn settings_allow_founding(&self) -> bool {
+        !self.settings.joins && self.settings.cluster_id.is_none()
     }
 
-    /// Records the `ClusterMemory` that the next start will find.
-    pub fn remember(&mut self, memory: ClusterMemory) {
-        self.settings.memory = Some(memory);
+    /// Whether this server, or another empty one, founds no cluster unless an operator asks.
+    pub(super) fn needs_init(&self) -> bool {
+        let mut peers = self.empty_peers.values();
+        (self.settings.needs_init || peers.any(|peer| peer.needs_init))
+            && !self.has_planted_bug(Flaw::ClusterForgotten)
     }
 
     /// Whether the server is still in its discovery period. If all listed servers have lost their
@@ -67,16 +75,53 @@ impl Lifecycle {
             clients: self.settings.clients.clone(),
         };
         let others = self.settings.others().map(|(id, _)| {
-            let peer = self.empty_peers.get(id).filter(|_| *id > self.settings.id);
-            peer.map(|(founder, _)| founder.clone())
+            let peer = self
+                .empty_peers
+                .get(id)
+                .filter(|_| *id > self.settings.id)?;
+            Some(Founder {
+                node: *id,
+                replica: peer.replica,
+                clients: peer.clients.clone(),
+            })
         });
         [Some(own)].into_iter().chain(others).collect()
     }
 
-    pub(super) fn found_if_all_empty(&mut self) {
-        let Some(members) = self.founders() else {
-            return;
-        };
+    /// Founds a cluster at an operator's request. A refused request is not remembered.
+    ///
+    /// # Errors
+    /// Why this server founds none now.
+    pub fn init(&mut self, now: Time) -> Result<(), InitRefusal> {
+        self.now = self.now.max(now);
+        if self.record.history().is_some() {
+            return Err(InitRefusal::Exists);
+        }
+        if self.is_joining() {
+            let why = self.status(None).waits_for.unwrap_or_default();
+            return Err(InitRefusal::Forbidden(why));
+        }
+        if let Some(members) = self.founders() {
+            self.found(members);
+            return Ok(());
+        }
+        let first = self.settings.listed.keys().next();
+        Err(match (self.missing_founders(), first) {
+            (Some(missing), _) => InitRefusal::NotYet(missing),
+            (None, Some(first)) if *first < self.settings.id => InitRefusal::AskFirst(*first),
+            _ => {
+                InitRefusal::NotYet("the server is still listening for an existing cluster".into())
+            }
+        })
+    }
+
+    pub(super) fn found_by_itself(&mut self) {
+        if let Some(members) = self.founders().filter(|_| !self.needs_init()) {
+            self.found(members);
+        }
+    }
+
+    fn found(&mut self, members: Vec<Founder>) {
         if self.settings.is_alone {
             self.emit(Output::Warn(
                 "this server forms a single-member cluster because neither --peer nor --join is \
@@ -85,7 +130,7 @@ impl Lifecycle {
                     .into(),
             ));
         }
-        let supported = self.empty_peers.values().map(|(_, level)| *level);
+        let supported = self.empty_peers.values().map(|peer| peer.supports);
         let level = supported.fold(FEATURE_LEVEL, u32::min);
         self.become_member(History {
             cluster: Cluster {
@@ -96,6 +141,7 @@ impl Lifecycle {
             founded_at: Some(self.now),
             level,
             limits_memory: true,
+            refuses_strangers: level >= SAFE_DEFAULTS_LEVEL,
             ..History::default()
         });
     }
@@ -119,12 +165,7 @@ impl Lifecycle {
                 "member {from} is not in the member list of member {own}: check --peer"
             ));
         }
-        let founder = Founder {
-            node: from,
-            replica: peer.replica,
-            clients: peer.clients.clone(),
-        };
-        self.empty_peers.insert(from, (founder, peer.supports));
+        self.empty_peers.insert(from, peer.clone());
         Ok(())
     }
 
@@ -166,6 +207,7 @@ impl Lifecycle {
                 founded_at: peer.age.map(|age| self.now - age),
                 level: peer.level,
                 limits_memory: peer.limits_memory,
+                refuses_strangers: peer.refuses_strangers,
                 supersedes: peer.supersedes.clone(),
                 awaited: Some(peer.awaited.clone()).filter(|awaited| !awaited.is_empty()),
                 import,
@@ -252,7 +294,7 @@ mod tests {
     use crate::base::id::NodeId;
     use crate::base::time::Time;
     use crate::config::{FEATURE_LEVEL, OLDEST_LEVEL};
-    use crate::lifecycle::{Greeting, Input, Intent, Lifecycle, Settings};
+    use crate::lifecycle::{Greeting, InitRefusal, Input, Intent, Lifecycle, Settings};
 
     const NOW: Time = Time(0);
 
@@ -288,6 +330,44 @@ mod tests {
             let history = founder.record().history().expect("it has a cluster");
             assert_eq!((history.level, history.limits_memory), (supports, true));
         }
+    }
+
+    #[test]
+    fn one_server_that_needs_init_keeps_all_from_founding_by_themselves() {
+        for (own, theirs) in [(true, true), (true, false), (false, true)] {
+            let mut first = empty_server(1);
+            first.settings.needs_init = own;
+            assert!(matches!(first.init(NOW), Err(InitRefusal::NotYet(_))));
+            let peer = Greeting {
+                needs_init: theirs,
+                ..greeting(FEATURE_LEVEL)
+            };
+            assert!(first.admit(NOW, &peer, None, None).is_ok());
+            first.handle(NOW, Input::Tick, None);
+            assert_eq!(first.cluster(), None, "the early request does not count");
+
+            let advice = first.status(None).waits_for.unwrap();
+            let position = |words| advice.find(words).expect(words);
+            assert!(position("`otterkeeper restore`") < position("`otterkeeper cluster init`"));
+            assert_eq!(first.init(NOW), Ok(()));
+            assert_eq!(first.init(NOW), Err(InitRefusal::Exists));
+        }
+    }
+
+    #[test]
+    fn init_founds_nothing_at_a_later_server_or_beside_a_cluster() {
+        let mut second = empty_server(2);
+        let first = empty_server(1).greeting(NodeId(2), "", None);
+        assert!(second.admit(NOW, &first, None, None).is_ok());
+        assert_eq!(second.init(NOW), Err(InitRefusal::AskFirst(NodeId(1))));
+
+        let mut replaced = empty_server(1);
+        let member = Greeting {
+            cluster: Some(Default::default()),
+            ..greeting(FEATURE_LEVEL)
+        };
+        assert!(replaced.admit(NOW, &member, None, None).is_err());
+        assert!(matches!(replaced.init(NOW), Err(InitRefusal::Forbidden(_))));
     }
 
     #[test]

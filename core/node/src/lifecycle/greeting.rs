@@ -52,6 +52,7 @@ pub struct Greeting {
     // Fields that are set while the sender has no cluster.
     /// Whether it waits to be added, and founds no cluster.
     pub joins: bool,
+    pub needs_init: bool,
     pub report: Option<Report>,
 
     // Fields that are set once the sender has a cluster.
@@ -66,6 +67,7 @@ pub struct Greeting {
     pub yielded_to: Option<Uid>,
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub limits_memory: bool,
+    pub refuses_strangers: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub supersedes: Vec<Uid>,
     /// The servers that a provisional cluster waits for.
@@ -146,6 +148,7 @@ impl Lifecycle {
             demands: settings.demands.clone(),
             supports: FEATURE_LEVEL,
             joins: self.is_joining(),
+            needs_init: settings.needs_init,
             report: self.contribution().cloned(),
             cluster: history.map(|history| history.cluster.clone()),
             origin: history.map(|history| history.origin).unwrap_or_default(),
@@ -155,6 +158,7 @@ impl Lifecycle {
             has_served: self.has_been_ready,
             yielded_to,
             limits_memory: history.is_some_and(|history| history.limits_memory),
+            refuses_strangers: history.is_some_and(|history| history.refuses_strangers),
             supersedes: self.supersedes().to_vec(),
             awaited: self.awaited(),
             import: history.and_then(|history| history.import.clone()),

@@ -4,17 +4,22 @@
 //! joined it. Each server belongs to one cluster, so of several with the same list at most one ever
 //! serves.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::greeting::Greeting;
 use super::old_copies::Served;
 use super::record::Origin;
 use super::record::State;
+use super::rivals::list;
 use super::successor::Asking;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
+use crate::config::SAFE_DEFAULTS_LEVEL;
 use crate::node::{NodeInput, View};
+use crate::service::machine::Machine;
 
 impl Lifecycle {
     pub(super) fn booted(&mut self) {
@@ -115,6 +120,20 @@ impl Lifecycle {
         }
     }
 
+    /// A warning if the peer list still has removed members, for which a recovery would wait.
+    #[must_use]
+    pub fn stale_peer_list(&self, node: View<'_>) -> Option<String> {
+        let others = self.settings.others().map(|(id, _)| *id);
+        advice_on_removed_peers(others, node.machine()).filter(|_| !self.is_removed(node))
+    }
+
+    /// Whether the default memory budget refuses writes.
+    #[must_use]
+    pub fn enforces_default_budget(&self) -> bool {
+        let history = self.record.history();
+        history.is_some_and(|own| own.level >= SAFE_DEFAULTS_LEVEL || own.limits_memory)
+    }
+
     /// Whether this cluster was made from existing data, and the server is on its peer list. Such a
     /// server completes the cluster, so its memory budget is no reason to refuse it.
     #[must_use]
@@ -133,6 +152,22 @@ impl Lifecycle {
             .is_some_and(|history| node.configuration_index() > history.joined_at);
         is_later && node.configuration().member(node.id()).is_none()
     }
+}
+
+/// What to do about the listed servers that were removed from a cluster, if there are any.
+pub fn advice_on_removed_peers(
+    listed: impl Iterator<Item = NodeId>,
+    machine: &Machine,
+) -> Option<String> {
+    let removed = Vec::from_iter(listed.filter(|id| machine.members().was_removed(*id)));
+    (!removed.is_empty()).then(|| {
+        format!(
+            "the peer list has removed members ({}), and a restored or recovered cluster waits for \
+             a majority of that list: delete them from every server's `peer` list, which takes \
+             effect at its next start",
+            list(&removed)
+        )
+    })
 }
 
 /// Doubles an earlier promise. Without lease reads, this process's clock need not keep to the

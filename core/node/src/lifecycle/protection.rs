@@ -8,8 +8,8 @@ use super::Lifecycle;
 use super::demands::PeerTrust;
 use super::greeting::Greeting;
 use super::settings::Settings;
-use crate::base::id::{Index, NodeId};
-use crate::config::Flaw;
+use crate::base::id::Index;
+use crate::config::{Flaw, SAFE_DEFAULTS_LEVEL};
 use crate::node::View;
 
 const SET_SECRET: &str = "set the same --member-secret, or --member-ca, on every server";
@@ -23,8 +23,9 @@ impl Settings {
         let wants_peers = self.listed.len() > 1 || self.joins || self.cluster_id.is_some();
         if wants_peers && self.peer_trust == PeerTrust::Exposed {
             return Err(format!(
-                "--listen is not a loopback address, so any machine could pose as a member and \
-                 read all data: {SET_SECRET}. Generate a secret with `openssl rand -hex 32`"
+                "--listen is not a loopback address, or there is no local token, so any machine \
+                 could pose as a member and read all data: {SET_SECRET}. Generate a secret with \
+                 `openssl rand -hex 32`"
             ));
         }
         Ok(())
@@ -40,6 +41,37 @@ impl Lifecycle {
         self.settings.listed.len() > 1
             || self.settings.joins
             || members.iter().any(|member| member.id != own)
+    }
+
+    /// Whether a server that dials this one must prove the local token. Older clusters and swapped
+    /// ensembles may have members that cannot.
+    #[must_use]
+    pub fn demands_local_token(&self) -> bool {
+        let is_new = match self.record.history() {
+            Some(history) => history.refuses_strangers,
+            None => self.settings.zookeeper.is_none(),
+        };
+        self.settings.peer_trust == PeerTrust::Local && is_new
+    }
+
+    pub(super) fn note_demands(&mut self, member: &Greeting) {
+        let lacking = self.settings.demands.lacking_in(&member.demands);
+        // A member of 0.2.0 does not list its restrictions.
+        if lacking.is_empty() || member.supports < SAFE_DEFAULTS_LEVEL {
+            self.weaker_members.remove(&member.from);
+        } else {
+            self.weaker_members.insert(member.from, lacking);
+        }
+    }
+
+    /// A warning for each connected member that protects less than this one.
+    pub fn weaker_members(&self) -> impl Iterator<Item = String> {
+        self.weaker_members.iter().map(|(id, settings)| {
+            let settings = settings.join(", --");
+            format!(
+                "member {id} demands less than this one: give all members the same --{settings}"
+            )
+        })
     }
 
     /// Checks that this server talks to other servers at all, even to greet them.
@@ -65,7 +97,7 @@ impl Lifecycle {
         let is_joining = history.is_some_and(|own| node.configuration_index() < own.joined_at);
         let is_trusted = match self.settings.peer_trust {
             PeerTrust::Authenticated => true,
-            PeerTrust::Open => self.has_peers(Some(node)),
+            PeerTrust::Local | PeerTrust::Open => self.has_peers(Some(node)),
             PeerTrust::Exposed => self.has_planted_bug(Flaw::StrangerAdmitted),
         };
         let (from, own) = (peer.from, self.settings.id);
@@ -77,14 +109,6 @@ impl Lifecycle {
             "member {own} does not list this server {from}, and cannot tell it from a stranger: \
              {SET_SECRET}"
         ))
-    }
-
-    /// Whether this server's settings list that one. Adding any other hands all data to a machine
-    /// of the caller's choice.
-    #[must_use]
-    pub fn lists(&self, id: NodeId, address: &str) -> bool {
-        let listed = self.settings.listed.get(&id);
-        listed.is_some_and(|listed| listed == address)
     }
 
     /// Checks that a server would be as safe a member as this one. Members always pass, so that
@@ -111,8 +135,8 @@ impl Lifecycle {
         }
         Err(format!(
             "server {id} demands less than member {own}, so it would weaken the cluster's \
-             protection: restart it with that member's {}",
-            lacking.join(", and its ")
+             protection: restart it with that member's version, and its --{}",
+            lacking.join(", --")
         ))
     }
 }
@@ -120,6 +144,7 @@ impl Lifecycle {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::id::NodeId;
 
     #[test]
     fn an_exposed_server_founds_only_a_cluster_of_its_own() {

@@ -60,9 +60,12 @@ pub struct History {
     /// Whether a release up to 0.1.2 set this member up. Those read ZooKeeper's files differently.
     #[serde(default)]
     pub is_inherited: bool,
-    /// Whether the default memory budget refuses writes. Otherwise it only warns.
+    /// Whether the default memory budget refuses writes below feature level 7 too.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub limits_memory: bool,
+    /// Whether its members have always authenticated each other on loopback too.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub refuses_strangers: bool,
     /// The clusters that `recover` has replaced by this one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub supersedes: Vec<Uid>,

@@ -284,6 +284,7 @@ impl Lifecycle {
             .filter(|id| self.settings.listed.contains_key(id))
             .count();
         let is_at_risk = self.settings_allow_founding()
+            && !self.settings.needs_init
             && !self.is_removed(node)
             && !voters.is_empty()
             && 2 * listed <= voters.len();

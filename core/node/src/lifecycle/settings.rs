@@ -39,7 +39,10 @@ pub struct Settings {
     pub is_learner: bool,
     /// The only cluster that this server may belong to.
     pub cluster_id: Option<Uid>,
-    pub memory: Option<ClusterMemory>,
+    /// Whether empty servers wait for an operator's `cluster init`.
+    pub needs_init: bool,
+    /// The path of the data directory, for messages to the operator.
+    pub directory: String,
     /// How long an empty server listens for an existing cluster before it founds one.
     pub discovery: Span,
     /// With `auto-join`: how long a member must be silent before it is replaced.
@@ -57,16 +60,6 @@ pub struct Settings {
     /// Whether that data is in the directory's parent, and so probably this server's own.
     pub is_in_data_dir: bool,
     pub planted: Option<Flaw>,
-}
-
-/// A marker outside the data directory that records that the directory has held a cluster. Its only
-/// effect is to forbid founding.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ClusterMemory {
-    /// Its location, for messages to the operator.
-    pub place: String,
-    /// Whether the server had no peer list.
-    pub was_alone: bool,
 }
 
 /// What is in the directories that `zoo.cfg` names.

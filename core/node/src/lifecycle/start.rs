@@ -62,6 +62,7 @@ impl Lifecycle {
             contacts: Contacts::default(),
             acknowledged: Acknowledged::default(),
             empty_peers: BTreeMap::new(),
+            weaker_members: BTreeMap::new(),
             met: None,
             chosen: None,
             applicants: Vec::new(),
@@ -229,7 +230,6 @@ impl Lifecycle {
                 new = History {
                     origin: Origin::Recovery,
                     is_inherited: old.is_inherited,
-                    limits_memory: old.limits_memory,
                     supersedes: [&old.supersedes[..], &[old.cluster.id]].concat(),
                     import,
                     files,
@@ -239,6 +239,7 @@ impl Lifecycle {
             }
             _ => return,
         }
+        new.refuses_strangers = new.origin != Origin::Swap;
         if let Some(import) = self.chosen.take() {
             new.level = self.level_of_swap();
             new.awaited = Some(import.voters.keys().copied().collect());

@@ -40,6 +40,8 @@ pub enum Phase {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Remedy {
     StartOthers,
+    /// Look for the cluster's data, and run `cluster init` only if it never had any.
+    Init,
     Add,
     Replace(NodeId),
     /// Restart the server with an empty data directory.
@@ -87,7 +89,11 @@ impl Remedy {
             Self::Repeat(Origin::Import) => "import-zookeeper",
             Self::Repeat(Origin::Mirror) => "mirror",
             Self::Repeat(Origin::Swap) => "serve",
-            Self::Repeat(_) | Self::StartOthers | Self::MoveAside | Self::SetClusterId => {
+            Self::Repeat(_)
+            | Self::StartOthers
+            | Self::Init
+            | Self::MoveAside
+            | Self::SetClusterId => {
                 return None;
             }
         };
@@ -149,7 +155,8 @@ impl Lifecycle {
         filling(origin).waits_for.unwrap_or_default()
     }
 
-    fn forming(&self) -> Status {
+    /// Names the listed servers that are not connected and empty, if there are any.
+    pub(super) fn missing_founders(&self) -> Option<String> {
         let missing = self
             .settings
             .others()
@@ -161,17 +168,28 @@ impl Lifecycle {
                 format!("member {id} at {address} ({why})")
             }
         }));
-        if missing.is_empty() {
-            return Phase::Listening.until(
+        (!missing.is_empty()).then(|| {
+            let missing = missing.join(" and ");
+            format!("all members must be running to form the cluster: waiting for {missing}")
+        })
+    }
+
+    fn forming(&self) -> Status {
+        let missing = self.missing_founders();
+        if self.needs_init() {
+            let missing = missing.map_or_else(String::new, |missing| format!("; {missing}"));
+            return Phase::Forming.until(format!(
+                "the data directory {} is empty. If this cluster has ever had data, check that path \
+                 and its mount, or bring a backup back with `otterkeeper restore`. Only for a new \
+                 cluster, run `otterkeeper cluster init`{missing}", self.settings.directory), Remedy::Init);
+        }
+        match missing {
+            Some(missing) => Phase::Forming.until(missing, Remedy::StartOthers),
+            None => Phase::Listening.until(
                 "a new cluster is founded in a moment, unless an existing one makes contact",
                 None,
-            );
+            ),
         }
-        let missing = missing.join(" and ");
-        Phase::Forming.until(
-            format!("all members must be running to form the cluster: waiting for {missing}"),
-            Remedy::StartOthers,
-        )
     }
 
     fn comparing(&self) -> Status {
@@ -191,12 +209,8 @@ impl Lifecycle {
 
     fn waiting(&self) -> Status {
         let (phase, settings, own) = (Phase::Waiting, &self.settings, self.settings.id);
-        let place = settings.memory.as_ref().map(|memory| &memory.place);
-        let all_disks_lost = format!(
-            "If all have, use `otterkeeper restore`, or start afresh: stop every server, empty the \
-             data directories, and remove `cluster-id` and `join`{}",
-            place.map_or_else(String::new, |place| format!(", and the file {place}"))
-        );
+        let all_disks_lost = "If all have, use `otterkeeper restore`, or start afresh: stop every \
+            server, empty the data directories, and remove `cluster-id` and `join`";
         let Some((peer, _)) = &self.met else {
             return match self.stray_data() {
                 Some(advice) if self.record.state == State::Empty => phase.until(advice, None),
@@ -235,7 +249,7 @@ impl Lifecycle {
              --server {server}`, or with ZooKeeper's reconfig"), Remedy::Add)
     }
 
-    fn provisional(&self) -> Status {
+    fn provisional(&self, node: Option<View<'_>>) -> Status {
         let is_automatic = self.record.history().is_some_and(|history| {
             matches!(history.origin, Origin::Swap | Origin::Mirror)
                 || history.origin == Origin::Unknown && history.mirror.is_some()
@@ -264,9 +278,11 @@ impl Lifecycle {
         };
         let awaited = self.awaited();
         let (majority, all) = (awaited.len() / 2 + 1, list(&awaited));
+        let stale = node.and_then(|node| self.stale_peer_list(node));
+        let stale = stale.map_or_else(String::new, |stale| format!(". But {stale}"));
         Phase::Provisional.until(format!(
             "this new cluster serves no clients until {majority} of the servers {all} have joined \
-             it. {advice}"), remedy)
+             it. {advice}{stale}"), remedy)
     }
 
     fn of_member(&self, node: Option<View<'_>>) -> Status {
@@ -297,7 +313,7 @@ impl Lifecycle {
                 "this server was removed from its cluster: stop it, or move its data directory aside \
                  to add it again", Remedy::MoveAside)
         } else if self.is_provisional() {
-            self.provisional()
+            self.provisional(node)
         } else if node.is_some_and(is_joining) {
             Phase::Joining.until(
                 "this server has been added, and is copying the cluster's data",

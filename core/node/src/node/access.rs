@@ -107,9 +107,9 @@ impl Identities {
         Ok(())
     }
 
-    /// Whether the client has proved an identity that the settings require of all clients.
+    /// Whether the client is an administrator, or has an identity that the settings require.
     pub(super) fn suffice(&self, config: &NodeConfig) -> bool {
-        let enough = |id: &Identity| config.enforce_auth.contains(&id.scheme);
+        let enough = |id: &Identity| id.scheme == SUPER || config.enforce_auth.contains(&id.scheme);
         config.enforce_auth.is_empty() || self.all().iter().any(enough)
     }
 }

@@ -69,8 +69,8 @@ impl fmt::Display for Outage {
             Self::CorruptMemory => "this member's data in memory is corrupt",
             Self::LostDirectory => "this member's data directory is gone or unreachable",
             Self::OldLocks => {
-                "this restored or recovered cluster waits for 4/3 of session-max-ms, until clients \
-                 of the lost one have given up their locks"
+                "this restored or recovered cluster waits until clients of the lost one have given \
+                 up their locks"
             }
             Self::OldCopy => "its data directory is an old copy",
             Self::OldLevel => {

@@ -82,6 +82,14 @@ impl<'a> View<'a> {
         self.node.replica.raft.leader()
     }
 
+    /// When this member's wait for the locks of a lost cluster ends, if that wait has started.
+    #[must_use]
+    pub fn lock_wait_end(&self) -> Option<Time> {
+        let replica = &self.node.replica;
+        let end = replica.lock_wait_deadline();
+        (replica.waits_for_old_locks() && end != Time::NEVER).then_some(end)
+    }
+
     /// Why this member cannot serve clients; `None` if it can.
     #[must_use]
     pub fn outage(&self) -> Option<Outage> {

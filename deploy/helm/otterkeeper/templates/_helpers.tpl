@@ -129,3 +129,17 @@ resources:
   requests: { cpu: 100m, memory: 64Mi }
   limits: { cpu: "1", memory: 512Mi }
 {{- end }}
+
+{{/* Not empty in a first `helm install`. A rendered manifest may be applied many times, and its lookups find nothing, not even a list. */}}
+{{- define "otterkeeper.isFirstInstall" -}}
+{{- if and .Release.IsInstall (not .Values.clusterId) (not (.Values.bitnami).settingsSecret) }}
+{{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $own := printf "^data-%s-[0-9]+$" (include "otterkeeper.fullname" $) }}
+{{- $isFirst := true }}
+{{- range .items }}
+{{- $isFirst = and $isFirst (not (regexMatch $own .metadata.name)) }}
+{{- end }}
+{{- if $isFirst }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}

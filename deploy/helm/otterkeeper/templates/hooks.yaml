@@ -7,25 +7,6 @@
 {{- $_ := set $checks "rollout" "pre-upgrade" }}
 {{- end }}
 
-{{- /* During a swap, ZooKeeper still runs when the upgrade ends. */}}
-{{- $isSwap := and (.Values.bitnami | default dict).settingsSecret (not $set) }}
-{{- $isRecorded := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-founded") }}
-{{- if not (or $isRecorded $isSwap .Values.forceRollout) }}
-{{- $_ := set $checks "founded" "post-install,post-upgrade" }}
-# Once the cluster exists, pods with empty volumes found no other. Like the volumes, a hook outlives the release.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $name }}-founded
-  labels:
-    {{- include "otterkeeper.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade
-    helm.sh/hook-weight: "1"
-data:
-  OTTERKEEPER_JOIN: "true"
-{{- end }}
-
 {{- /* Hooks must not wait for objects that the same upgrade creates. */}}
 {{- $values := omit (deepCopy .Values) "extraVolumes" "extraVolumeMounts" "serviceAccountName" "priorityClassName" }}
 {{- range $values.extraEnv }}
@@ -36,8 +17,6 @@ data:
 {{- $hook := dict "Values" $values "Release" .Release "Chart" .Chart "IsHook" true }}
 
 {{- range $check, $events := $checks }}
-{{- /* This one runs after them, and needs what the members need. */}}
-{{- $hook := ternary $ $hook (eq $check "founded") }}
 ---
 apiVersion: batch/v1
 kind: Job

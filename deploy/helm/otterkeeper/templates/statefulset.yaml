@@ -61,7 +61,6 @@ spec:
             {{- list $script | toYaml | nindent 12 }}
           envFrom:
             - configMapRef: { name: {{ $name }}-members }
-            - configMapRef: { name: {{ $name }}-founded, optional: true }
           env:
             {{- include "otterkeeper.env" . | nindent 12 }}
             - name: POD

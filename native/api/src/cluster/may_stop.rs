@@ -5,6 +5,7 @@ use core::time::Duration;
 use super::Cluster;
 use super::tolerance::{Voters, fresh_report};
 use crate::names::Unfit;
+use crate::status::Warning;
 
 impl Cluster {
     /// How long a server reuses a survey. Wait this long to see what has just happened.
@@ -18,6 +19,14 @@ impl Cluster {
     pub fn may_stop(&self, id: u64) -> Result<(), String> {
         if self.is_unfit(id, Unfit::CorruptMemory) {
             return Ok(());
+        }
+        let report = self.report(id).into_iter();
+        let mut warnings = report.flat_map(|report| &report.status.warnings);
+        if let Some(failed) = warnings.find(|warning| warning.kind == Warning::FAILED_RELOAD) {
+            let why = &failed.message;
+            return Err(format!(
+                "member {id} might not start or rejoin again: {why}"
+            ));
         }
         self.can_do_without(id)
     }

@@ -115,14 +115,19 @@ impl<'a> Voters<'a> {
 
     pub(super) fn defects_beside(&self, ignored: Option<u64>) -> Vec<String> {
         let unsound = self.unsound.iter().filter(|(id, _)| Some(*id) != ignored);
-        let mut defects = Vec::from_iter(unsound.map(|(id, why)| format!("member {id} {why}")));
+        let leader = self.cluster.leader().map_or(0, |(id, _)| id);
+        let mut defects =
+            Vec::from_iter(unsound.map(|(id, why)| {
+                format!("member {id} {why}{}", self.cluster.link_error(leader, *id))
+            }));
         let sound = self.sound.iter().filter(|voter| Some(voter.id) != ignored);
         for one in sound.clone() {
             for other in sound.clone().filter(|other| other.id > one.id) {
                 let (first, second) = (one.id, other.id);
                 if self.cluster.is_link_down(first, second) {
                     defects.push(format!(
-                        "members {first} and {second} cannot reach each other"
+                        "members {first} and {second} cannot reach each other{}",
+                        self.cluster.link_error(first, second)
                     ));
                 } else if !reaches(one, second) && !reaches(other, first) {
                     defects.push(format!(

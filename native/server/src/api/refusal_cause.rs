@@ -92,8 +92,8 @@ pub(crate) fn of_close(cause: CloseCause) -> Option<&'static str> {
             Some("this server's data directory is gone or unreachable")
         }
         CloseCause::Outage(Outage::OldLocks) => Some(
-            "this restored or recovered cluster serves once the old one's locks have expired, after \
-             4/3 of session-max-ms",
+            "this restored or recovered cluster serves once the old one's locks have expired: \
+             `otterkeeper doctor` shows the time left",
         ),
         CloseCause::Outage(Outage::OldCopy) => Some("this server runs on an old copy of its data"),
         CloseCause::Outage(Outage::OldLevel) => Some(

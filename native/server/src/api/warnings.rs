@@ -1,7 +1,10 @@
 //! Warnings for a server's operator. The status lists them, and `doctor` prints them.
 
+use core::time::Duration;
+
 use otterkeeper_api::status::Warning;
-use otterkeeper_node::lifecycle::PeerTrust;
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::node::{Outage, View};
 
 use super::{limit_warnings, memory};
 use crate::maintenance::backup;
@@ -20,6 +23,8 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
             .into_iter()
             .map(of_kind("certificate")),
     );
+    let failed_reloads = peers.endpoint().failed_reloads();
+    warnings.extend(failed_reloads.map(of_kind(Warning::FAILED_RELOAD)));
     warnings.extend(backup::warning().map(of_kind("backup")));
     warnings.extend(foreign_folder::warning().map(of_kind("foreign_folder")));
     warnings.extend(old_server::warning().map(of_kind("zookeeper_can_start")));
@@ -48,6 +53,9 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         let distance = node.and_then(|node| membership::distance_warning(peers, node));
         warnings.extend(distance.map(of_kind("distance")));
         warnings.extend(lifecycle.twin_alarm().map(of_kind("twin")));
+        warnings.extend(lifecycle.weaker_members().map(of_kind("weaker_member")));
+        let stale = node.and_then(|node| lifecycle.stale_peer_list(node));
+        warnings.extend(stale.map(of_kind("stale_peer_list")));
         let risk = node.and_then(|node| lifecycle.founding_risk(node));
         warnings.extend(risk.map(of_kind(Warning::COULD_FOUND_RIVAL)));
         warnings.extend(lifecycle.rival_alarm().map(of_kind(Warning::RIVAL_CLUSTER)));
@@ -80,20 +88,28 @@ fn of_clock(ahead_us: i64) -> Warning {
     Warning::new("stepped_clock", message)
 }
 
-/// The warning of a member whose peers any machine can impersonate.
+/// The warning of a member whose peers a stranger can impersonate.
 pub(crate) fn of_member_port(peers: &Peers) -> Option<Warning> {
-    let (has_peers, trust) = peers
-        .lifecycle()
-        .look(|lifecycle, node| (lifecycle.has_peers(node), lifecycle.settings().peer_trust));
-    let kind = if trust == PeerTrust::Exposed {
-        Warning::UNPROTECTED_MEMBERSHIP
-    } else {
-        "open_member_port"
+    let is_open = !peers.endpoint().security().guards_members()
+        && peers
+            .lifecycle()
+            .look(|lifecycle, node| lifecycle.has_peers(node) && !lifecycle.demands_local_token());
+    let message = "anyone who can reach this server, even through a proxy, can impersonate a \
+        member: restart each member with the same --member-secret and --allow-plain members, and \
+        then each without the latter";
+    is_open.then(|| Warning::new(Warning::UNPROTECTED_MEMBERSHIP, message))
+}
+
+/// Why a member serves no clients. For the wait after a restore, that includes the time left.
+pub(crate) fn explain_outage(outage: Outage, view: View<'_>, now: Time) -> String {
+    let Some(end) = view.lock_wait_end().filter(|_| outage == Outage::OldLocks) else {
+        return outage.to_string();
     };
-    let message = "anyone who can reach this server can impersonate a member: restart each member \
-        with the same --member-secret and --allow-plain members, and then each without the latter";
-    let is_open = has_peers && peers.endpoint().security().has_open_member_port;
-    is_open.then(|| Warning::new(kind, message))
+    let left = Duration::from_secs(end.since(now).as_ms().div_ceil(1_000));
+    format!(
+        "{outage}, for another {}. If none of them is left, run `otterkeeper cluster end-wait`",
+        humantime::format_duration(left)
+    )
 }
 
 /// The warnings that follow from the settings alone. They are also logged at start.
@@ -101,6 +117,14 @@ pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let readable = security.readable_secrets.as_ref();
     warnings.extend(readable.map(|message| Warning::new("readable_secret", message)));
+    let nobody = security.lack_of_administrator();
+    warnings.extend(nobody.map(|message| Warning::new("no_administrator", message)));
+    if security.secrets.read().mistake().is_some() {
+        // Anyone may read the status, so it does not say which secret can be guessed.
+        let message = "the settings have a mistake that weakens this server's protection: see the \
+            start of its log, or `otterkeeper serve --check`";
+        warnings.push(Warning::new(Warning::UNSAFE_SETTING, message));
+    }
     if security.allows_plain_clients {
         let message =
             "--allow-plain lets clients connect without TLS: remove it once they all use TLS";

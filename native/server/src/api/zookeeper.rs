@@ -31,7 +31,6 @@ use bytes::BytesMut;
 pub(crate) use collect::{directory_bytes, host_name};
 pub(crate) use forming::serve_words;
 use otterkeeper_node::base::id::ConnId;
-pub use sasl::Users;
 use tokio::net::TcpListener;
 use tokio::task::spawn_local;
 
@@ -48,8 +47,6 @@ type Peer = (String, Rc<RefCell<conn::Outbox>>);
 struct Server {
     node: NodeHandle,
     words: four_letter_words::Allowed,
-    /// Names and passwords for DIGEST-MD5.
-    users: Users,
     /// Settings that the word `conf` lists.
     conf: four_letter_words::Conf,
     /// Limit on the length of a packet.
@@ -137,29 +134,25 @@ pub async fn serve(
     request_bytes: u32,
     words: four_letter_words::Allowed,
     conf: four_letter_words::Conf,
-    users: Users,
 ) {
     let monitor = Monitor::default();
-    monitor.begin(node, request_bytes, (words, conf), users);
+    monitor.begin(node, request_bytes, (words, conf));
     serve_behind(Endpoint::open(), listener, monitor).await;
 }
 
 impl Monitor {
-    /// Gives the server its node. `request_bytes` limits the length of a packet, `conf` holds the
-    /// settings that the word of that name lists, and `users` the names and passwords for
-    /// DIGEST-MD5.
+    /// Gives the server its node. `request_bytes` limits the length of a packet, and `conf` holds
+    /// the settings that the word of that name lists.
     pub(crate) fn begin(
         &self,
         node: NodeHandle,
         request_bytes: u32,
         (words, conf): (four_letter_words::Allowed, four_letter_words::Conf),
-        users: Users,
     ) {
         let server = Rc::new(Server {
             node,
             words,
             conf,
-            users,
             request_bytes: request_bytes as usize,
             has_extensions: Cell::new(false),
             listen_backlog: Cell::new(None),

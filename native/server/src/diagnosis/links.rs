@@ -53,8 +53,10 @@ pub(super) fn broken(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
                 format!("check the network and the firewalls between {from} and {to}")
             };
             let text = format!(
-                "members {} and {} have had no connection {silence}: {advice}",
-                one.id, other.id
+                "members {} and {} have had no connection {silence}{}: {advice}",
+                one.id,
+                other.id,
+                cluster.link_error(one.id, other.id)
             );
             findings.push((Level::Warning, text));
         }

@@ -17,7 +17,7 @@ pub(crate) const LEAST_BYTES: u64 = 128 << 20;
 pub(crate) struct Budget {
     /// Absent if the operator has turned the budget off.
     pub(crate) bytes: Option<u64>,
-    /// Whether the budget is enforced. Otherwise, it only causes warnings.
+    /// Whether a full tree refuses writes. Otherwise, it only causes warnings.
     pub(crate) is_enforced: bool,
 }
 
@@ -47,7 +47,7 @@ impl Budget {
 
     /// Shrinks the node's buffers and the flight recorder to fit.
     pub(crate) fn fit(self, config: &mut NodeConfig, flight_bytes: &mut u64) {
-        if let Some(share) = self.enforced_share() {
+        if let Some(share) = self.share() {
             fit_buffers(config, share);
             *flight_bytes = (share / 4).min(*flight_bytes);
         }
@@ -79,16 +79,10 @@ fn advised_bytes(tree_bytes: u64) -> u64 {
 /// A warning if data does not fit the budget of a server that has not started yet.
 pub(crate) fn excess(setting: Option<u64>, tree_bytes: u64) -> Option<String> {
     let budget = Budget::new(setting);
-    // Whether a default budget is enforced depends on the cluster.
-    let effect = if budget.is_enforced {
-        "Writes that grow it will be refused"
-    } else {
-        "The server may refuse writes or run out of memory"
-    };
     (tree_bytes >= budget.share()?).then(|| {
         format!(
-            "the tree needs {}, but {}. {effect}: give every member {}MiB or more, and set \
-             --memory-bytes to that",
+            "the tree needs {}, but {}. Writes that grow it will be refused: give every member \
+             {}MiB or more, and set --memory-bytes to that, or to 0 for no limit",
             HumanBytes(tree_bytes),
             describe(setting),
             advised_bytes(tree_bytes).div_ceil(1 << 20)
@@ -100,15 +94,11 @@ pub(crate) fn excess(setting: Option<u64>, tree_bytes: u64) -> Option<String> {
 /// because `cluster take-over` prints every new wording.
 pub(crate) fn mirror_excess(memory: &Memory) -> Option<String> {
     let limit = memory.tree_limit_bytes?;
-    let effect = if memory.enforced {
-        "writes that grow it will be refused"
-    } else {
-        "members may run out of memory"
-    };
     (memory.tree_bytes >= limit).then(|| {
         format!(
-            "the tree exceeds the {} that the memory budget allows, so {effect} after the \
-             take-over: first give every member more memory, and raise --memory-bytes",
+            "the tree exceeds the {} that the memory budget allows, so writes that grow it will \
+             be refused after the take-over: first give every member more memory, and raise \
+             --memory-bytes",
             HumanBytes(limit)
         )
     })

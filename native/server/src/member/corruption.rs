@@ -31,7 +31,15 @@ pub(super) async fn calls_for_reload(scrubber: &Scrubber, source: &Source) -> St
         if !scrubber.check_files().await || !should_reload() {
             continue;
         }
-        match source.check_unchanged().await {
+        let secrets = scrubber
+            .host
+            .peers
+            .endpoint()
+            .security()
+            .secrets
+            .read()
+            .clone();
+        match source.check_unchanged(&secrets).await {
             Ok(()) => {
                 tracing::warn!("restarting to reload the data from this member's files");
                 return finding;

@@ -13,10 +13,11 @@ use otterkeeper_node::node::{DiskSpace, NodeInput, Outage, View};
 use tokio::task::yield_now;
 
 use crate::api;
+use crate::api::warnings::explain_outage;
 use crate::driver::NodeHandle;
-use crate::driver::budget::Budget;
 use crate::maintenance::memory;
 use crate::os::{background, free_bytes};
+use crate::peer::Peers;
 use crate::storage::snapshots::name_of;
 use crate::storage::wal::reusable_bytes;
 use crate::telemetry::damage::Damage;
@@ -28,7 +29,7 @@ pub(super) struct Host {
     pub(super) node: NodeHandle,
     pub(super) data: PathBuf,
     pub(super) disk_reserve: u64,
-    pub(super) budget: Budget,
+    pub(super) peers: Peers,
     /// The snapshot that was measured last, and the length of its file.
     pub(super) snapshot: Cell<(Option<LogId>, u64)>,
 }
@@ -46,7 +47,14 @@ struct Logged {
 impl Host {
     pub(super) async fn report(self: Rc<Self>) {
         let mut logged = Logged::default();
+        let mut budget = self.peers.budget();
         loop {
+            // A raise of the feature level turns the default budget on.
+            if budget != self.peers.budget() {
+                budget = self.peers.budget();
+                self.node
+                    .hear(NodeInput::MemoryShare(budget.enforced_share()));
+            }
             self.report_disk_space().await;
             // Lets the node process the report.
             yield_now().await;
@@ -54,9 +62,9 @@ impl Host {
                 logged.log_failed_transfer(view);
                 logged.log_verdicts(&self, view);
                 logged.log_snapshots(view);
-                logged.log_outage(view);
+                logged.log_outage(view, &self.node);
             });
-            memory::release_when_tight(self.budget, REPORT_EVERY).await;
+            memory::release_when_tight(budget, REPORT_EVERY).await;
         }
     }
 
@@ -135,7 +143,7 @@ impl Logged {
             let message = format!("{subject} is {}", describe(clock));
             self.warnings.warn_of(&subject, &message);
         }
-        if let Some(warning) = api::memory::warning(machine.budget, view) {
+        if let Some(warning) = api::memory::warning(machine.peers.budget(), view) {
             self.warnings.warn_of(&warning.kind, &warning.message);
         }
     }
@@ -167,13 +175,14 @@ impl Logged {
         }));
     }
 
-    fn log_outage(&mut self, view: View<'_>) {
+    fn log_outage(&mut self, view: View<'_>, node: &NodeHandle) {
         let before = core::mem::replace(&mut self.outage, view.outage());
         if let Some(outage) = self.outage
             && self.outage != before
             && !matches!(outage, Outage::NoLeader | Outage::AskingPeers)
         {
-            tracing::warn!("this member is not serving clients: {outage}");
+            let why = explain_outage(outage, view, node.now());
+            tracing::warn!("this member is not serving clients: {why}");
         }
     }
 }

@@ -1,14 +1,13 @@
 //! The ports of a server, and what protects them.
 
 use core::net::{IpAddr, SocketAddr};
+use std::fs::File;
 use std::io;
 use std::rc::Rc;
 
 use anyhow::anyhow;
 use otterkeeper_node::members as configuration;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::spawn_local;
 
 use super::bind::{bind, bind_optional};
 use super::client_listeners::ClientPorts;
@@ -16,8 +15,8 @@ use crate::api::http::SidePorts;
 use crate::api::warnings;
 use crate::api::zookeeper::four_letter_words::Conf;
 use crate::net::transport::Endpoint;
+use crate::security::{is_loopback, local_token};
 use crate::settings::Setup;
-use crate::telemetry::audit;
 
 /// The open ports of a server.
 pub(super) struct Ports {
@@ -25,6 +24,8 @@ pub(super) struct Ports {
     pub(super) http: TcpListener,
     pub(super) side: SidePorts,
     pub(super) zookeeper: ClientPorts,
+    /// Tells the command line that this server accepts the local token, for as long as it is kept.
+    pub(super) announcement: Option<File>,
 }
 
 impl Ports {
@@ -35,11 +36,11 @@ impl Ports {
         is_mirror: bool,
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<Self> {
-        let mut security = server.security.clone();
-        security.is_for_tests = peer_proxy.is_some();
-        let endpoint = Endpoint::new(security, peer_proxy)
+        let endpoint = Endpoint::new(server.security.clone(), peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
-        keep_files_fresh(Rc::clone(&endpoint))?;
+        if let Some(mistake) = server.security.secrets.read().mistake() {
+            tracing::error!("{mistake}");
+        }
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
@@ -52,6 +53,14 @@ impl Ports {
             tracing::info!(
                 "the page and the command line are served at {}",
                 http.local_addr()?
+            );
+        }
+        let bound = http.local_addr()?;
+        if bound.ip().is_loopback() && !is_loopback(&server.listen) {
+            tracing::warn!(
+                "--listen {} means {bound} on this machine, which no other can reach: give its IP \
+                 address, or 0.0.0.0",
+                server.listen
             );
         }
         let mut zookeeper = ClientPorts::closed(server, &endpoint);
@@ -74,11 +83,23 @@ impl Ports {
             commands: bind_optional("--commands-listen", commands, true, dual_stack).await?,
             main_address: shared.map(|(address, _)| address),
         };
+        let administered = side.administration.as_ref().unwrap_or(&http).local_addr()?;
+        let announce = || local_token::announce(administered);
+        let announcement = server
+            .security
+            .accepts_local_token
+            .then(announce)
+            .transpose();
+        let announcement = announcement.unwrap_or_else(|error| {
+            tracing::warn!("the command line will not find the local token: {error}");
+            None
+        });
         Ok(Self {
             endpoint,
             http,
             side,
             zookeeper,
+            announcement,
         })
     }
 
@@ -125,18 +146,4 @@ pub(super) fn listed_settings(server: &Setup, listener: Option<&TcpListener>) ->
         heartbeat_ms: server.node.heartbeat.as_ms(),
         listen: server.listen.clone(),
     }
-}
-
-/// Reads renewed certificates now and then. After SIGHUP it does so at once, and opens the audit
-/// log again.
-fn keep_files_fresh(endpoint: Rc<Endpoint>) -> io::Result<()> {
-    let mut hangup = signal(SignalKind::hangup())?;
-    spawn_local(async move {
-        let asked = async || {
-            hangup.recv().await;
-            audit::reopen();
-        };
-        endpoint.keep_fresh(asked).await;
-    });
-    Ok(())
 }

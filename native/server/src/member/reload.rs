@@ -1,20 +1,22 @@
 //! Reads the settings again on SIGHUP, and applies those that need no restart.
 
-use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use otterkeeper_node::node::NodeInput;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::Signal;
 use tokio::sync::watch;
 use tokio::task::spawn_local;
 
-use super::make_room_for_clients;
+use super::{credentials, make_room_for_clients};
 use crate::driver::NodeHandle;
+use crate::net::transport::Reloaded;
 use crate::os::background;
-use crate::settings::reload::{Reloadable, Values};
+use crate::peer::Peers;
+use crate::security::Secrets;
+use crate::settings::reload::{Reloadable, SECRETS, Values};
 use crate::settings::{Settings, Setup};
-use crate::telemetry::logging;
+use crate::telemetry::{audit, logging};
 
 /// Where a server's settings come from.
 pub(super) struct Source {
@@ -24,70 +26,96 @@ pub(super) struct Source {
 }
 
 impl Source {
-    async fn read(&self) -> anyhow::Result<(Values, Reloadable)> {
+    async fn read(&self) -> anyhow::Result<(Values, Reloadable, Secrets)> {
         let read = Arc::clone(&self.read);
         let load = move || {
             let settings = read()?;
-            Ok((
-                Values::of(&settings),
-                Reloadable::of(&settings.into_setup()?),
-            ))
+            let (values, setup) = (Values::of(&settings), settings.into_setup()?);
+            let secrets = setup.security.secrets.read().clone();
+            Ok((values, Reloadable::of(&setup), secrets))
         };
         background::run("reload", load).await?
     }
 
     /// Checks that a restart would apply no change which the operator may not want yet.
-    pub(super) async fn check_unchanged(&self) -> anyhow::Result<()> {
-        let (values, reloadable) = self.read().await?;
-        let is_reloadable =
-            |name: &str| reloadable.listed().iter().any(|(other, _)| *other == name);
-        let mut changed = self.at_start.differences(&values);
-        match changed.find(|name| !is_reloadable(name)) {
+    pub(super) async fn check_unchanged(&self, secrets: &Secrets) -> anyhow::Result<()> {
+        let (values, reloadable, stored) = self.read().await?;
+        anyhow::ensure!(
+            stored == *secrets,
+            "a secret has changed since its last reload"
+        );
+        match self.needing_restart(&values, &reloadable).first() {
             Some(name) => anyhow::bail!("the setting {name} has changed since its start"),
             None => Ok(()),
         }
     }
+
+    fn needing_restart(&self, values: &Values, reloadable: &Reloadable) -> Vec<&'static str> {
+        let reloadable = reloadable.listed().map(|(name, _)| name);
+        let changed = self.at_start.differences(values);
+        changed
+            .filter(|name| !reloadable.contains(name) && !SECRETS.contains(name))
+            .collect()
+    }
 }
 
-/// Starts to listen for SIGHUP. The result always holds the current values.
-pub(super) fn listen(source: Rc<Source>, setup: &Setup) -> io::Result<watch::Receiver<Reloadable>> {
-    let mut hangup = signal(SignalKind::hangup())?;
+/// Reloads whenever `hangup` comes. The result always holds the current values.
+pub(super) fn listen(
+    mut hangup: Signal,
+    source: Rc<Source>,
+    setup: &Setup,
+    peers: &Peers,
+) -> watch::Receiver<Reloadable> {
     let (current, receiver) = watch::channel(Reloadable::of(setup));
+    let (peers, certificates) = (peers.clone(), credentials::renew_certificates(peers));
     spawn_local(async move {
         while hangup.recv().await.is_some() {
-            match source.read().await {
-                Ok((values, new)) => {
-                    let old = current.send_replace(new);
-                    if new.connections > old.connections {
-                        make_room_for_clients(new.connections);
-                    }
-                    // The outcome is logged under the more verbose of the two levels.
-                    logging::set_level(new.log_level.max(old.log_level));
-                    log_changes(&old, &new, source.at_start.differences(&values));
-                    logging::set_level(new.log_level);
-                }
-                Err(error) => tracing::error!("no setting was reloaded: {error:#}"),
+            audit::reopen();
+            certificates.notify_one();
+            let outcome = reload(&source, &current, &peers).await;
+            let failure = outcome
+                .err()
+                .map(|error| format!("no setting was reloaded: {error:#}"));
+            if let Some(failure) = &failure {
+                tracing::error!("{failure}");
             }
+            peers.endpoint().note_reload(Reloaded::Settings, failure);
         }
     });
-    Ok(receiver)
+    receiver
 }
 
-fn log_changes(old: &Reloadable, new: &Reloadable, changed: impl Iterator<Item = &'static str>) {
+async fn reload(
+    source: &Source,
+    current: &watch::Sender<Reloadable>,
+    peers: &Peers,
+) -> anyhow::Result<()> {
+    let (values, new, secrets) = source.read().await?;
+    let has_new_secrets = credentials::replace_secrets(peers, secrets).await?;
+    let old = current.send_replace(new);
+    if new.connections > old.connections {
+        make_room_for_clients(new.connections);
+    }
+    // The outcome is logged under the more verbose of the two levels.
+    logging::set_level(new.log_level.max(old.log_level));
+    log_changes(&old, &new, has_new_secrets);
+    let pending = source.needing_restart(&values, &new).join(", ");
+    if !pending.is_empty() {
+        tracing::warn!("these changed settings need a restart: {pending}");
+    }
+    logging::set_level(new.log_level);
+    Ok(())
+}
+
+fn log_changes(old: &Reloadable, new: &Reloadable, has_new_secrets: bool) {
     let (old, new) = (old.listed(), new.listed());
     let applied = new.iter().filter(|setting| !old.contains(setting));
-    let applied = Vec::from_iter(applied.map(|(name, value)| format!("{name} = {value}")));
+    let mut applied = Vec::from_iter(applied.map(|(name, value)| format!("{name} = {value}")));
+    applied.extend(has_new_secrets.then(|| "new secrets".into()));
     if applied.is_empty() {
         tracing::info!("reloaded the settings, and found nothing to apply");
     } else {
         tracing::info!("reloaded the settings: {}", applied.join(", "));
-    }
-    let pending = Vec::from_iter(changed.filter(|name| new.iter().all(|(other, _)| other != name)));
-    if !pending.is_empty() {
-        tracing::warn!(
-            "these changed settings need a restart: {}",
-            pending.join(", ")
-        );
     }
 }
 

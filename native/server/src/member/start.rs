@@ -2,23 +2,24 @@
 //! that this one replaces.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{PathBuf, absolute};
 use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
 use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{
-    Demands, Intent, Logins, PeerTrust, Record, Report, Settings, ZooKeeperFiles,
+    Intent, Logins, PeerTrust, Record, Report, Settings, ZooKeeperFiles,
 };
 use otterkeeper_node::node::Inheritance;
 
 use super::preflight::check;
-use super::{cluster_memory, import_once, stray_data};
+use super::{import_once, stray_data};
 use crate::lifecycle::Importer;
 use crate::migration::local_files::{Directories, Survey};
 use crate::os::unreadable;
 use crate::peer::own_address;
-use crate::settings::{ClientCertificates, Predecessor, Setup};
+use crate::security::{is_loopback, local_token};
+use crate::settings::{Predecessor, Setup};
 use crate::storage::record;
 
 pub(super) fn unusable(server: &Setup) -> String {
@@ -31,6 +32,7 @@ pub(super) fn unusable(server: &Setup) -> String {
 /// The lifecycle's settings, except for those that need open ports or ZooKeeper's files.
 pub(super) fn settings(server: &Setup) -> Settings {
     let (id, security) = (server.node.id, &server.security);
+    let directory = absolute(&server.data).unwrap_or_else(|_| server.data.clone());
     Settings {
         listed: server.members.clone(),
         is_alone: server.is_alone,
@@ -39,20 +41,54 @@ pub(super) fn settings(server: &Setup) -> Settings {
         joins: server.joins,
         is_learner: server.is_learner,
         cluster_id: server.cluster_id,
+        needs_init: needs_init(server),
+        directory: directory.display().to_string(),
         discovery: server.discovery,
         auto_join: server
             .auto_join
             .then_some(Span(server.replace_after.as_micros() as u64)),
         promise: server.node.promise(),
-        peer_trust: peer_trust(server),
-        demands: demands(server),
+        peer_trust: peer_trust(server, security.local_token.is_some()),
+        demands: server.demands(),
         logins: logins(server),
         forget_old_copy: server.forget_old_copy,
         ..Settings::offline(id)
     }
 }
 
-fn peer_trust(server: &Setup) -> PeerTrust {
+/// Whether an empty server waits for `cluster init`. One that is being tried out does not, and nor
+/// does one that stands in for ZooKeeper, which founds an ensemble by itself.
+pub(super) fn needs_init(server: &Setup) -> bool {
+    let founds_by_itself =
+        server.predecessor.is_from_zoo_cfg || server.is_alone || is_loopback(&server.listen);
+    (server.has_settings_file || !founds_by_itself) && !server.security.is_for_tests
+}
+
+/// Whether the local token makes an administrator.
+pub(super) fn wants_local_token(server: &Setup) -> bool {
+    let security = &server.security;
+    let port = security.admin_listen.as_ref().unwrap_or(&server.listen);
+    !security.has_admin_credentials() && (is_loopback(port) || security.is_for_tests)
+}
+
+/// Gives the server the local token, if it stands in for the admin token or the member secret.
+pub(super) fn load_local_token(server: &mut Setup) {
+    let security = &server.security;
+    // A member that is getting a secret must still be recognised by those that have none yet.
+    let lacks_secret = !security.guards_members() || security.allows_plain_members;
+    let is_for_administrators = wants_local_token(server);
+    if is_for_administrators || lacks_secret && is_loopback(&server.listen) {
+        match local_token::load(&server.data) {
+            Ok(token) => {
+                server.security.local_token = Some(token);
+                server.security.accepts_local_token = is_for_administrators;
+            }
+            Err(error) => tracing::warn!("{error:#}"),
+        }
+    }
+}
+
+fn peer_trust(server: &Setup, has_local_token: bool) -> PeerTrust {
     let security = &server.security;
     // Only a standalone ZooKeeper has no quorum port.
     let replaces_quorum_port = server.predecessor.data_dir.is_some() && server.members.len() > 1;
@@ -60,39 +96,46 @@ fn peer_trust(server: &Setup) -> PeerTrust {
         PeerTrust::Open
     } else if security.guards_members() {
         PeerTrust::Authenticated
-    } else if security.has_open_member_port && !replaces_quorum_port {
-        PeerTrust::Exposed
-    } else {
+    } else if has_local_token && is_loopback(&server.listen) {
+        PeerTrust::Local
+    } else if replaces_quorum_port {
         PeerTrust::Open
-    }
-}
-
-fn demands(server: &Setup) -> Demands {
-    let security = &server.security;
-    let tls = security.certificate.is_some() && !security.allows_plain_clients;
-    Demands {
-        login_schemes: server.node.enforce_auth.clone(),
-        tls,
-        client_certificate: tls && security.client_certificates == ClientCertificates::Need,
-        admin_credentials: security.has_admin_credentials(),
-        admin_port: security.admin_listen.is_some(),
+    } else {
+        PeerTrust::Exposed
     }
 }
 
 /// Fails if the settings are unsafe for a new member. That is not the data directory's fault, and
 /// no restart helps.
 pub(super) fn check_new_member(server: &Setup) -> anyhow::Result<()> {
-    match record::read(&server.data, server.node.id) {
-        Ok(stored) if stored.as_ref().and_then(Record::history).is_none() => settings(server)
-            .check_new_member()
-            .map_err(anyhow::Error::msg),
-        // The start explains a directory that cannot be read.
-        _ => Ok(()),
+    // The start explains a directory that cannot be read.
+    let stored = record::read(&server.data, server.node.id);
+    if !stored.is_ok_and(|stored| stored.as_ref().and_then(Record::history).is_none()) {
+        return Ok(());
     }
+    // A server that joins a cluster needs that cluster's secrets, however weak they are.
+    let is_existing =
+        server.joins || server.cluster_id.is_some() || server.predecessor.data_dir.is_some();
+    if let Some(mistake) = server
+        .security
+        .secrets
+        .read()
+        .mistake()
+        .filter(|_| !is_existing)
+    {
+        bail!("{mistake}. To join a cluster that already has this secret, set --join");
+    }
+    let settings = Settings {
+        // The start generates the token, and checks this again.
+        peer_trust: peer_trust(server, true),
+        ..settings(server)
+    };
+    settings.check_new_member().map_err(anyhow::Error::msg)
 }
 
 fn logins(server: &Setup) -> Logins {
-    let has_sasl = !server.users.is_empty() || server.security.logins.keytab.is_some();
+    let security = &server.security;
+    let has_sasl = !security.secrets.read().users.is_empty() || security.logins.keytab.is_some();
     let mut schemes = server.node.enforce_auth.iter();
     Logins {
         is_required: schemes.any(|scheme| scheme != "sasl" || has_sasl),
@@ -117,7 +160,6 @@ impl Start {
         let stored = record::read(&server.data, settings.id).with_context(|| unusable(server))?;
         let history = stored.as_ref().and_then(|record| record.history());
         let has_cluster = history.is_some();
-        settings.memory = cluster_memory::read(server)?;
         settings.stray_data = import_once::refusal(server).filter(|_| !has_cluster);
         if settings.stray_data.is_some() {
             predecessor.data_dir = None;
@@ -207,7 +249,7 @@ impl Start {
 
     /// Logs the plan, and offers these files for the swap.
     pub(super) fn take_part(&mut self, survey: Survey) {
-        for note in &survey.notes {
+        for note in survey.notes.iter().chain(&survey.excess) {
             tracing::warn!("{note}");
         }
         tracing::info!("{}", survey.summary);

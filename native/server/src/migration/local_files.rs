@@ -36,6 +36,8 @@ pub(crate) struct Survey {
     /// The ACL of `/zookeeper/config`, if the data could be read.
     pub(crate) config_acl: Option<Vec<Acl>>,
     pub(crate) has_hard_quotas: bool,
+    /// What to do if the data exceeds the memory budget.
+    pub(crate) excess: Option<String>,
 }
 
 impl<'a> Directories<'a> {
@@ -60,6 +62,7 @@ impl<'a> Directories<'a> {
             notes: Vec::new(),
             config_acl: None,
             has_hard_quotas: false,
+            excess: None,
         };
         let mut doubts = Vec::new();
         match (!servers[0].is_empty()).then(|| plan(&servers, &ProgressBar::hidden())) {
@@ -113,8 +116,7 @@ impl<'a> Directories<'a> {
         let sessions = tree.keep_sessions();
         let kept = tree.sessions();
         let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
-        let excess = budget::excess(server.memory_bytes, machine.tree().counted_bytes());
-        survey.notes.extend(excess);
+        survey.excess = budget::excess(server.memory_bytes, machine.tree().counted_bytes());
         let config = machine.stored_at(path::CONFIG).and_then(|znode| znode.acl);
         survey.config_acl = Some(config.unwrap_or_default().to_vec());
         survey.has_hard_quotas = machine

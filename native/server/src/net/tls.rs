@@ -23,7 +23,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
@@ -115,18 +115,29 @@ impl Tls {
                 .is_some_and(|own| inspect::allows_clients(own))
     }
 
-    /// Reloads the files for new connections, and returns whether they have changed. Also repeats
-    /// the warnings about expiry when they are due.
-    ///
-    /// # Errors
-    /// If the files cannot be used. What they held before stays in use.
-    pub(crate) async fn reload(&self) -> io::Result<bool> {
-        let outcome = self.replace_if_changed().await;
-        certificate_expiry::remind();
-        outcome
+    /// Why members with the same settings would reject this server's certificate.
+    pub(crate) fn self_rejection(&self) -> Option<String> {
+        let present = self.present.borrow();
+        let (own, above) = present.own.split_first()?;
+        let (setting, verifier) = match (&present.members, &present.clients) {
+            (Some(members), _) => ("member-ca", members),
+            (None, clients) => ("tls-ca", clients.as_ref()?),
+        };
+        let error = verifier
+            .verify_client_cert(own, above, UnixTime::now())
+            .err()?;
+        (error == CertificateError::UnknownIssuer.into()).then(|| {
+            format!(
+                "no CA in --{setting} has issued --tls-cert, so the other members would reject it"
+            )
+        })
     }
 
-    async fn replace_if_changed(&self) -> io::Result<bool> {
+    /// Reads the files again; `None` if they have not changed.
+    ///
+    /// # Errors
+    /// If the files cannot be used.
+    pub(crate) async fn reread(&self) -> io::Result<Option<Self>> {
         let (files, before) = (Arc::clone(&self.files), Arc::clone(&self.contents.borrow()));
         let read = move || -> io::Result<_> {
             let contents = files.read()?;
@@ -135,13 +146,20 @@ impl Tls {
             }
             Ok(Some((Present::new(&contents.decode()?)?, contents)))
         };
-        let Some((present, contents)) = background::run("certificates", read).await?? else {
-            return Ok(false);
-        };
-        present.announce();
-        self.present.replace(Rc::new(present));
-        self.contents.replace(Arc::new(contents));
-        Ok(true)
+        let changed = background::run("certificates", read).await??;
+        Ok(changed.map(|(present, contents)| Self {
+            files: Arc::clone(&self.files),
+            contents: RefCell::new(Arc::new(contents)),
+            present: RefCell::new(Rc::new(present)),
+            ..*self
+        }))
+    }
+
+    /// Uses what [`Self::reread`] has found for new connections.
+    pub(crate) fn adopt(&self, new: &Self) {
+        new.present.borrow().announce();
+        self.present.replace(Rc::clone(&new.present.borrow()));
+        self.contents.replace(Arc::clone(&new.contents.borrow()));
     }
 
     /// Encrypts a connection that was accepted.

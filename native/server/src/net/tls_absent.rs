@@ -30,7 +30,15 @@ impl Tls {
         match *self {}
     }
 
-    pub(crate) async fn reload(&self) -> io::Result<bool> {
+    pub(crate) fn self_rejection(&self) -> Option<String> {
+        match *self {}
+    }
+
+    pub(crate) fn adopt(&self, _: &Self) {
+        match *self {}
+    }
+
+    pub(crate) async fn reread(&self) -> io::Result<Option<Self>> {
         match *self {}
     }
 

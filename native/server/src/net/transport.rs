@@ -1,7 +1,9 @@
 //! The first layer of every incoming and outgoing connection: TLS, if the server has a certificate.
 //! A port accepts connections with and without TLS; the settings decide which plain ones may stay.
 
+use core::cell::RefCell;
 use core::future::poll_fn;
+use core::mem;
 use core::net::SocketAddr;
 use core::time::Duration;
 use std::io::{self, ErrorKind};
@@ -21,7 +23,7 @@ use super::throttle::Turns;
 use super::tls::Tls;
 use super::unidentified::{Accepted, Ticket, Tickets};
 use crate::os::address::host_of;
-use crate::security::{ClientCertificates, PortTls, Security};
+use crate::security::{ClientCertificates, PortTls, Secrets, Security, SharedSecrets};
 use crate::telemetry::incidents::{Incident, note};
 
 /// How many TLS handshakes advance between two steps of the node.
@@ -29,8 +31,6 @@ const HANDSHAKE_STEPS: usize = 16;
 
 /// Time for the handshake of TLS.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
-/// The time between two checks of the certificate files.
-const RELOAD_EVERY: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection. No HTTP request begins with it, and no packet of
 /// ZooKeeper's protocol is so long.
 const HANDSHAKE: u8 = 0x16;
@@ -51,6 +51,13 @@ pub(crate) struct Endpoint {
     proxy: Option<SocketAddr>,
     plain: Plain,
     tickets: Tickets,
+    failed_reloads: Rc<RefCell<[Option<String>; 2]>>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Reloaded {
+    Certificates,
+    Settings,
 }
 
 impl Endpoint {
@@ -72,6 +79,7 @@ impl Endpoint {
             proxy,
             plain: Plain::default(),
             tickets: Tickets::default(),
+            failed_reloads: Rc::default(),
         }))
     }
 
@@ -86,6 +94,7 @@ impl Endpoint {
             proxy: None,
             plain: Plain::default(),
             tickets: Tickets::default(),
+            failed_reloads: Rc::default(),
         })
     }
 
@@ -212,28 +221,42 @@ impl Endpoint {
         }
     }
 
-    /// Reads renewed certificates for as long as it is polled. `asked` completes when an operator
-    /// requests a reload.
-    pub(crate) async fn keep_fresh(&self, mut asked: impl AsyncFnMut()) {
-        let mut logged = String::new();
-        loop {
-            // A timeout is not an error here.
-            let _ = timeout(RELOAD_EVERY, asked()).await;
-            let Some(tls) = &self.tls else { continue };
-            match tls.reload().await {
-                Ok(false) => {}
-                Ok(true) => {
-                    tracing::info!("the certificates have changed, and new connections use them")
-                }
-                Err(error) if logged == error.to_string() => {}
-                Err(error) => {
-                    tracing::error!(
-                        "the certificates have changed, but the new ones cannot be used: {error}"
-                    );
-                    logged = error.to_string();
-                }
-            }
+    /// A copy that uses the certificate files as they are now; `None` if they have not changed.
+    ///
+    /// # Errors
+    /// If the files cannot be used.
+    pub(crate) async fn with_changed_certificates(&self) -> io::Result<Option<Self>> {
+        let Some(tls) = &self.tls else {
+            return Ok(None);
+        };
+        Ok(tls.reread().await?.map(|tls| Self {
+            tls: Some(Rc::new(tls)),
+            ..self.clone()
+        }))
+    }
+
+    /// Uses the certificates of such a copy for all new connections.
+    pub(crate) fn adopt_certificates(&self, copy: &Self) {
+        if let Some((own, new)) = self.tls.as_ref().zip(copy.tls.as_ref()) {
+            own.adopt(new);
         }
+    }
+
+    /// A copy that has other secrets.
+    pub(crate) fn with_secrets(&self, secrets: Secrets) -> Self {
+        let mut copy = self.clone();
+        Arc::make_mut(&mut copy.security).secrets = SharedSecrets::new(secrets);
+        copy
+    }
+
+    /// Records why a reload has failed, or that it has not. Returns whether that is news.
+    pub(crate) fn note_reload(&self, what: Reloaded, failure: Option<String>) -> bool {
+        let noted = &mut self.failed_reloads.borrow_mut()[what as usize];
+        mem::replace(noted, failure) != *noted
+    }
+
+    pub(crate) fn failed_reloads(&self) -> impl Iterator<Item = String> + use<> {
+        self.failed_reloads.borrow().clone().into_iter().flatten()
     }
 }
 

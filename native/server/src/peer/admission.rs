@@ -6,7 +6,7 @@ use core::net::SocketAddr;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::lifecycle::{Connected, Process};
 
-use super::wire::handshake::{Hello, VERSION};
+use super::wire::handshake::{Hello, Proofs, VERSION};
 use super::wire::lane::LaneKind;
 use super::{Peer, Peers};
 use crate::storage::identity::RandomId;
@@ -18,7 +18,7 @@ impl Peers {
         to: NodeId,
         via: &str,
         lane: LaneKind,
-        proof: Option<String>,
+        proofs: Proofs,
     ) -> Hello {
         self.lifecycle().stored().await;
         let mut greeting = self
@@ -30,7 +30,7 @@ impl Peers {
             lane,
             has_new_clients: self.0.advertised.borrow().has_new_clients,
             budget: self.0.budget.get(),
-            proof,
+            proofs,
             greeting,
         }
     }

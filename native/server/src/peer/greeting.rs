@@ -14,6 +14,7 @@ use super::wire::credentials::End;
 use super::wire::handshake::{Handshake, Hello, send_handshake};
 use super::wire::lane::LaneKind;
 use crate::driver::PeerProbe;
+use crate::net::transport::Endpoint;
 use crate::storage::identity::Member;
 
 /// How long a server may take to store its identity: four syncs of the slowest supported disk.
@@ -26,7 +27,7 @@ impl Peers {
     /// # Errors
     /// Why the server cannot become a member.
     pub async fn meet(&self, id: NodeId, address: &str) -> Result<Member, String> {
-        let reply = self.exchange_hellos(id, address).await;
+        let reply = self.exchange_hellos(&self.0.endpoint, id, address).await;
         Ok(self.vet(id, address, reply)?.0)
     }
 
@@ -40,7 +41,7 @@ impl Peers {
         let started = Instant::now();
         loop {
             let asked = Instant::now();
-            let reply = self.exchange_hellos(id, address).await;
+            let reply = self.exchange_hellos(&self.0.endpoint, id, address).await;
             // The server stores what it learns from a first greeting before it replies.
             let is_late = reply.is_err() && asked.elapsed() >= HANDSHAKE_LIMIT;
             if !is_late || started.elapsed() >= SLOW_DISK_LIMIT {
@@ -72,19 +73,51 @@ impl Peers {
     pub(crate) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
         // Outside the time limit, or a slow disk here would look like a silent peer.
         self.lifecycle().stored().await;
-        Ok(self.exchange_hellos(id, address).await?.greeting)
+        Ok(self
+            .exchange_hellos(&self.0.endpoint, id, address)
+            .await?
+            .greeting)
     }
 
-    async fn exchange_hellos(&self, id: NodeId, address: &str) -> Result<Hello, NoReply> {
+    /// Greets each connected member with the credentials of `new`.
+    ///
+    /// # Errors
+    /// If that fails with a member which does answer with the current credentials.
+    pub(crate) async fn try_credentials(&self, new: &Endpoint) -> Result<(), String> {
+        for (id, address) in self.addresses() {
+            if self.is_connected(id)
+                && let Err(NoReply::Silent(why) | NoReply::Refused(why)) =
+                    self.exchange_hellos(new, id, &address).await
+                && self.greet(id, &address).await.is_ok()
+                // The first failure may have been the network's.
+                && self.exchange_hellos(new, id, &address).await.is_err()
+            {
+                return Err(format!(
+                    "the link to member {id} could not reconnect ({why})"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    async fn exchange_hellos(
+        &self,
+        endpoint: &Endpoint,
+        id: NodeId,
+        address: &str,
+    ) -> Result<Hello, NoReply> {
         self.resolve(id, address).await.map_err(NoReply::Silent)?;
         let exchange = async {
-            let (mut socket, channel) = self.connect(id, address).await.map_err(NoReply::Silent)?;
+            let (mut socket, channel) = self
+                .connect(endpoint, id, address)
+                .await
+                .map_err(NoReply::Silent)?;
             let hello = self
                 .hello(
                     id,
                     address,
                     LaneKind::Control,
-                    self.prove(&channel, End::Dials),
+                    channel.prove(endpoint.security(), End::Dials),
                 )
                 .await;
             // If this fails, so does the next line.
@@ -96,7 +129,7 @@ impl Peers {
                 }
                 _ => return Err(NoReply::Silent("it closed the connection".into())),
             };
-            let recognised = self.recognise(&hello, &channel, End::Answers);
+            let recognised = self.recognise(endpoint, &hello, &channel, End::Answers);
             recognised.map_err(NoReply::Refused)?;
             if hello.from != id {
                 return Err(NoReply::Refused(format!(

@@ -30,6 +30,7 @@ use super::wire::lane::{Lane, LaneKind};
 use super::wire::pulse::Pulse;
 use super::{Peer, Peers};
 use crate::net::stream::Stream;
+use crate::net::transport::Endpoint;
 
 /// The timeout for a TCP connection and its handshake.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(2);
@@ -42,6 +43,9 @@ const BACK_OFF: (Duration, Duration) = (Duration::from_millis(20), Duration::fro
 
 /// How long a peer that should dial may be silent before this member dials instead.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
+
+/// How much of a link's error is kept. It may quote a server that is not authenticated.
+const ERROR_CHARS: usize = 300;
 
 impl Peers {
     /// Starts dialling. Call it on the driver's thread.
@@ -87,11 +91,11 @@ impl Peers {
             return;
         };
         if let Handshake::Hello(hello) | Handshake::Meet(hello) = &handshake
-            && let Err(refusal) = self.recognise(hello, &channel, End::Dials)
+            && let Err(refusal) = self.recognise(&self.0.endpoint, hello, &channel, End::Dials)
         {
             return self.refuse(hello.from, refusal, &mut socket).await;
         }
-        let proof = self.prove(&channel, End::Answers);
+        let proofs = channel.prove(self.0.endpoint.security(), End::Answers);
         let hello = match handshake {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
@@ -101,7 +105,7 @@ impl Peers {
                 if handled.is_err() || self.lifecycle().is_stopping() {
                     return;
                 }
-                let answer = self.hello(hello.from, "", hello.lane, proof).await;
+                let answer = self.hello(hello.from, "", hello.lane, proofs).await;
                 // A server that misses the reply asks again.
                 let _ = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 return;
@@ -117,7 +121,7 @@ impl Peers {
         match verdict {
             Ok(()) => {
                 on_admission();
-                let answer = self.hello(from, "", lane, proof).await;
+                let answer = self.hello(from, "", lane, proofs).await;
                 let we_were_empty = answer.cluster.is_none();
                 let sent = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial
@@ -232,10 +236,18 @@ impl Peers {
         address: &str,
         lane: LaneKind,
     ) -> Option<(Hello, Socket<Stream>)> {
-        self.resolve(to, address).await.ok()?;
-        timeout(HANDSHAKE_LIMIT, self.shake_hands(to, address, lane))
-            .await
-            .ok()?
+        let dial = async {
+            self.resolve(to, address).await?;
+            let shaken = timeout(HANDSHAKE_LIMIT, self.shake_hands(to, address, lane)).await;
+            shaken.map_err(|_| "timed out waiting for a reply")?
+        };
+        let outcome = dial.await;
+        if let Some(peer) = self.peer(to) {
+            let error = outcome.as_ref().err();
+            peer.last_error
+                .replace(error.map(|why: &String| why.chars().take(ERROR_CHARS).collect()));
+        }
+        outcome.ok()
     }
 
     /// Waits for a name server outside the handshake's time limit, which one retry would exceed.
@@ -253,6 +265,11 @@ impl Peers {
         Err(error.to_string())
     }
 
+    /// Why the last attempt to dial a member has failed, unless it has connected since.
+    pub(crate) fn last_error(&self, id: NodeId) -> Option<String> {
+        self.peer(id)?.last_error.borrow().clone()
+    }
+
     /// The members that have no connection, and whose names could not be resolved.
     pub(crate) fn failed_lookups(&self) -> Vec<String> {
         let (members, mut failed) = (self.members(), self.0.failed_lookups.borrow().clone());
@@ -265,44 +282,43 @@ impl Peers {
         to: NodeId,
         address: &str,
         lane: LaneKind,
-    ) -> Option<(Hello, Socket<Stream>)> {
-        let (mut socket, channel) = self.connect(to, address).await.ok()?;
-        let proof = self.prove(&channel, End::Dials);
-        let hello = Handshake::Hello(self.hello(to, "", lane, proof).await);
-        send_handshake(&mut socket.writer, &hello).await?;
-        match self.receive_handshake(&mut socket).await? {
-            Handshake::Hello(hello) => {
-                let verdict = match self.recognise(&hello, &channel, End::Answers) {
+    ) -> Result<(Hello, Socket<Stream>), String> {
+        let endpoint = &self.0.endpoint;
+        let (mut socket, channel) = self.connect(endpoint, to, address).await?;
+        let proofs = channel.prove(endpoint.security(), End::Dials);
+        let hello = Handshake::Hello(self.hello(to, "", lane, proofs).await);
+        // If this fails, so does the next line.
+        send_handshake(&mut socket.writer, &hello).await;
+        match self.receive_handshake(&mut socket).await {
+            Some(Handshake::Hello(hello)) => {
+                let verdict = match self.recognise(endpoint, &hello, &channel, End::Answers) {
                     Ok(()) => self.check(&hello).await,
                     refused => refused,
                 };
-                if let Err(message) = verdict {
-                    self.warn_of_refusal(to, &message);
-                    return None;
-                }
-                Some((hello, socket))
+                verdict.inspect_err(|message| self.warn_of_refusal(to, message))?;
+                Ok((hello, socket))
             }
             // A refusal is not authenticated, so it never stops this member.
-            Handshake::Refused { message, .. } => {
+            Some(Handshake::Refused { message, .. }) => {
+                let warning = format!("refused by member {to}: {message}");
                 if self.lifecycle().is_joining() {
-                    tracing::debug!(peer = %to, "refused by the peer: {message}");
+                    tracing::debug!("{warning}");
                 } else {
-                    let warning = format!("refused by member {to}: {message}");
                     self.0.warnings.warn(&warning);
                 }
-                None
+                Err(warning)
             }
-            Handshake::Meet(_) => None,
+            Some(Handshake::Meet(_)) | None => Err("it closed the connection".into()),
         }
     }
 
     /// Opens a connection to member `to`, or to a server that is to become it.
     pub(super) async fn connect(
         &self,
+        endpoint: &Endpoint,
         to: NodeId,
         address: &str,
     ) -> Result<(Socket<Stream>, Channel), String> {
-        let endpoint = self.endpoint();
         let (stream, binding) = match endpoint.dial(address).await {
             Ok(connected) => connected,
             Err(error) => {
@@ -368,6 +384,7 @@ impl Peers {
         let lane = peer.lane(hello.lane);
         let link = lane.replace();
         lane.up.set(true);
+        peer.last_error.take();
         *peer.replica.borrow_mut() = Some(hello.replica);
         peer.advertised.replace(Advertised::of(hello));
         peer.budget.set(hello.budget);

@@ -13,7 +13,7 @@ impl Peers {
 
     /// The bytes that may wait for one peer on a connection, in addition to the longest message.
     pub(super) fn queue_share(&self) -> usize {
-        let limits = self.0.limits.within(self.budget().enforced_share());
+        let limits = self.0.limits.within(self.budget().share());
         limits.queue_share(self.0.peers.borrow().len())
     }
 }

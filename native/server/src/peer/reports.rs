@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::node::PeerReport;
+use otterkeeper_node::node::{PeerReport, View};
 
 use super::Peers;
 use super::question::{Suspicion, TextMessage};
@@ -63,6 +63,18 @@ impl Peers {
         self.lifecycle()
             .effective(self.peer(id)?.budget.get())
             .enforced_share()
+    }
+
+    /// A voter whose default budget would refuse writes once it is enforced, and its share.
+    pub(crate) fn outgrown_default_budget(&self, view: View<'_>) -> Option<(NodeId, u64)> {
+        let tree_bytes = view.machine().tree().counted_bytes();
+        view.voters().iter().find_map(|&id| {
+            let budget = self
+                .peer(id)
+                .map_or(self.0.budget.get(), |peer| peer.budget.get());
+            let share = budget.share().filter(|share| *share <= tree_bytes)?;
+            (!self.lifecycle().effective(budget).is_enforced).then_some((id, share))
+        })
     }
 
     /// The data that this member sends with each ping.

@@ -146,7 +146,9 @@ fn the_first_start_says_what_is_wrong() {
             sleep(Duration::from_millis(5)).await;
         }
         let twin = member(&scratch.path().join("twin"), 2, other, &members);
-        let hello = twin.hello(NodeId(1), "", LaneKind::Control, None).await;
+        let hello = twin
+            .hello(NodeId(1), "", LaneKind::Control, Default::default())
+            .await;
         let refusal = one.check(&hello).await.unwrap_err();
         assert!(refusal.contains("both claim to be member 2: start one"));
 
@@ -174,7 +176,9 @@ fn a_copy_of_a_running_member_is_refused() {
         while one.reached() < 1 {
             sleep(Duration::from_millis(5)).await;
         }
-        let hello = two.hello(NodeId(1), "", LaneKind::Control, None).await;
+        let hello = two
+            .hello(NodeId(1), "", LaneKind::Control, Default::default())
+            .await;
         assert!(one.check(&hello).await.is_ok());
         fs::create_dir(scratch.path().join("copy")).unwrap();
         fs::copy(
@@ -184,7 +188,9 @@ fn a_copy_of_a_running_member_is_refused() {
         .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let copy = member(&scratch.path().join("copy"), 2, listener, &members);
-        let hello = copy.hello(NodeId(1), "", LaneKind::Control, None).await;
+        let hello = copy
+            .hello(NodeId(1), "", LaneKind::Control, Default::default())
+            .await;
         let refusal = one.check(&hello).await.unwrap_err();
         assert!(refusal.contains("Stop the copy"), "{}", refusal);
     });

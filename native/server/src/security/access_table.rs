@@ -25,8 +25,8 @@ pub(crate) enum Access {
     /// Members, roles, sizes and settings. For anyone, unless `admin-only` has `status`.
     Status,
     /// Sessions, watched paths and ephemeral znodes. For anyone if `four-letter-words` allows this
-    /// word, which shows the same. Otherwise for administrators, and for those who may have
-    /// [`Self::Everything`].
+    /// word, which shows the same. Otherwise for administrators, and, if the settings name none,
+    /// for clients from whom no ACL hides anything.
     Clients(&'static str),
     /// An AdminServer command, which has the access of its row in [`WORDS`].
     Command,
@@ -41,11 +41,9 @@ pub(crate) enum Access {
     /// Changes the members in ZooKeeper's way. The node applies `reconfig` and the ACL of
     /// `/zookeeper/config`.
     Reconfig,
-    /// Changes the cluster, or shows its recent history. For administrators, or for anyone if the
-    /// server has none.
+    /// Changes the cluster, or shows its recent history. For administrators.
     Administration,
-    /// All data, regardless of ACLs. For administrators, or, if the server has none, for a client
-    /// that can read all of it anyway.
+    /// All data, regardless of ACLs. For administrators.
     Everything,
     /// The traffic between members. The peer handshake checks the secret or the certificate.
     Peer,
@@ -114,6 +112,8 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("POST",   "/api/v1/leader",               Administration),
     ("DELETE", "/api/v1/leader",               Administration),
     ("DELETE", "/api/v1/sessions/{id}",        Administration),
+    ("POST",   "/api/v1/init",                 Administration),
+    ("DELETE", "/api/v1/lock-wait",            Administration),
     ("POST",   "/api/v1/feature-level",        Administration),
     ("POST",   "/api/v1/take-over",            Administration),
     ("DELETE", "/api/v1/take-over",            Administration),

@@ -9,7 +9,16 @@ use tracing::Level;
 use super::{Preset, SETTINGS, Setting, Settings, Setup};
 use crate::driver::shown_limit;
 
-/// The values that SIGHUP applies. None of them concerns authentication or TLS.
+/// The settings that make up a server's `Secrets`, which SIGHUP replaces.
+pub(crate) const SECRETS: [&str; 5] = [
+    "member-secret",
+    "accept-member-secret",
+    "admin-token",
+    "accept-admin-token",
+    "sasl-user",
+];
+
+/// The other values that SIGHUP applies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Reloadable {
     pub(crate) requests_per_second: u32,

@@ -11,7 +11,7 @@ use otterkeeper_node::lifecycle::Uid;
 use tracing::Level;
 
 use super::Predecessor;
-use crate::api::zookeeper::{Users, four_letter_words};
+use crate::api::zookeeper::four_letter_words;
 use crate::driver::ClientLimits;
 use crate::maintenance::backup::Schedule;
 use crate::security::Security;
@@ -40,8 +40,6 @@ pub struct Setup {
     pub host_names: Vec<String>,
     /// The four-letter words that the server answers.
     pub words: four_letter_words::Allowed,
-    /// Names and passwords for SASL.
-    pub users: Users,
     /// What protects the server.
     pub security: Security,
     /// The minimum level that is logged.
@@ -78,8 +76,8 @@ pub struct Setup {
     pub(crate) replace_after: Duration,
     /// The only cluster that this server may belong to.
     pub(crate) cluster_id: Option<Uid>,
-    /// The file that remembers whether the data directory has held a cluster.
-    pub(crate) cluster_memory: Option<PathBuf>,
+    /// Whether the server was started with `--config`.
+    pub(crate) has_settings_file: bool,
     /// How long an empty server listens for an existing cluster.
     pub(crate) discovery: Span,
     /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
@@ -110,7 +108,6 @@ impl Setup {
             joins: false,
             host_names: Vec::new(),
             words: four_letter_words::Allowed::default(),
-            users: Users::new(),
             security: Security::default(),
             log_level: Level::INFO,
             log_json: false,
@@ -129,7 +126,7 @@ impl Setup {
             leader_priority: 0,
             replace_after: Duration::ZERO,
             cluster_id: None,
-            cluster_memory: None,
+            has_settings_file: false,
             allows_incomplete: false,
             predecessor: Predecessor::default(),
             import_once: None,

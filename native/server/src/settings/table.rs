@@ -5,12 +5,14 @@ mod clients;
 mod logins;
 mod network;
 mod protection;
+mod protective;
 mod storage;
 mod swap;
 mod timing;
 
 use core::fmt::Write as _;
 
+pub(super) use self::network::parse_peer;
 use super::setting::{Preset, Setting};
 
 /// A day, the longest time that a setting can have.
@@ -67,9 +69,14 @@ fn table(settings: &[Setting]) -> String {
         };
         let (name, range) = (setting.name, setting.range());
         let (purpose, caution) = (setting.purpose, setting.caution);
+        let mark = if protective::is_protective(name) {
+            " †"
+        } else {
+            ""
+        };
         let _ = writeln!(
             text,
-            "| `{name}` | {range} | {default} | {purpose} {caution} |"
+            "| `{name}`{mark} | {range} | {default} | {purpose} {caution} |"
         );
     }
     text

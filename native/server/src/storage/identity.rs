@@ -17,8 +17,10 @@ use serde::{Deserialize, Serialize};
 use super::files::{create_directory, create_file};
 use crate::os::quoting::shell_word;
 
-/// Version of the file `identity`. Earlier ones may lack the checksum.
-pub(super) const VERSION: u32 = 3;
+/// Version of the file `identity`. It adds `refuses_strangers`.
+pub(super) const VERSION: u32 = 4;
+/// The version that 0.2.0 reads. Earlier ones may lack the checksum.
+pub(super) const CHECKSUM_VERSION: u32 = 3;
 /// The version that 0.1.3 reads.
 pub(super) const PREVIOUS_VERSION: u32 = 2;
 /// The version that releases up to 0.1.2 read. It is written for as long as they may start.
@@ -262,7 +264,7 @@ impl Identity {
                 ),
             ));
         }
-        if is_intact.is_none() && format == VERSION {
+        if is_intact.is_none() && format >= CHECKSUM_VERSION {
             return Err(damaged(&"its checksum is missing"));
         }
         serde_json::from_slice(bytes).map_err(|why| damaged(&why))

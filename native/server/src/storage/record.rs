@@ -12,7 +12,8 @@ use otterkeeper_node::lifecycle::{
 };
 
 use super::identity::{
-    Cluster, DataDir, Identity, Member, OLD_VERSION, PREVIOUS_VERSION, Swap, VERSION, random,
+    CHECKSUM_VERSION, Cluster, DataDir, Identity, Member, OLD_VERSION, PREVIOUS_VERSION, Swap,
+    VERSION, random,
 };
 use super::markers;
 use crate::os::clock::Clock;
@@ -50,8 +51,10 @@ impl Identity {
                 OLD_VERSION
             } else if history.is_none_or(|history| history.level <= PREVIOUS_LEVEL) {
                 PREVIOUS_VERSION
-            } else {
+            } else if history.is_some_and(|history| history.refuses_strangers) {
                 VERSION
+            } else {
+                CHECKSUM_VERSION
             },
             node,
             replica: record.replica.number().into(),

@@ -6,7 +6,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use clap::builder::Resettable;
 use clap::error::ErrorKind;
+use clap::{Args, FromArgMatches};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::lifecycle::{Intent, Uid};
 use otterkeeper_node::node::Inheritance;
@@ -41,9 +43,9 @@ impl SettingsFiles {
         self.merge(flags, ZooCfg::read)
     }
 
-    /// The settings of the files, for a command that serves no clients.
+    /// The settings of the files and variables, for a command that serves no clients.
     pub(crate) fn read(&self) -> anyhow::Result<Settings> {
-        Ok(self.merge(Settings::default(), ZooCfg::place)?.0)
+        Ok(self.merge(from_variables()?, ZooCfg::place)?.0)
     }
 
     /// The data directory of a server with these flags, if they and the files name one.
@@ -102,6 +104,22 @@ impl SettingsFiles {
     }
 }
 
+/// The variables that these commands have no flag for. As for `serve`, they take precedence over
+/// the files.
+fn from_variables() -> anyhow::Result<Settings> {
+    let names = ["memory-bytes", "session-max-ms", "peer"];
+    let parser = Settings::augment_args(clap::Command::new("serve")).mut_args(|arg| {
+        if names.contains(&arg.get_id().as_str()) {
+            arg
+        } else {
+            arg.env(Resettable::Reset)
+        }
+    });
+    Ok(Settings::from_arg_matches(
+        &parser.try_get_matches_from(["serve"])?,
+    )?)
+}
+
 /// Options of the commands that write the data directory of a new cluster.
 #[derive(clap::Args)]
 pub(crate) struct PlaceArgs {
@@ -117,7 +135,7 @@ pub(crate) struct PlaceArgs {
 
 /// A member's ID and data directory.
 pub(crate) struct MemberDirectory {
-    id: NodeId,
+    pub(crate) id: NodeId,
     pub(crate) data: PathBuf,
 }
 
@@ -133,22 +151,17 @@ impl PlaceArgs {
 
     /// A warning if a tree exceeds the memory budget of the server that these settings describe.
     pub(crate) fn memory_warning(&self, tree: &Tree) -> Option<String> {
-        // As for `serve`, the variable takes precedence over the files.
-        let variable = std::env::var("OTTERKEEPER_MEMORY_BYTES");
-        let flags =
-            toml::Table::from_iter(variable.map(|bytes| ("memory-bytes".into(), bytes.into())));
-        let flags = Settings::try_from(flags).unwrap_or_default();
-        let settings = flags.clone().over_file(self.files.config.as_ref());
-        memory_warning(&settings.unwrap_or(flags), tree)
+        memory_warning(&self.settings().unwrap_or_default().0, tree)
     }
 
-    fn settings(&self) -> anyhow::Result<(Settings, ZooCfg)> {
+    pub(crate) fn settings(&self) -> anyhow::Result<(Settings, ZooCfg)> {
         let mut flags = toml::Table::new();
         flags.extend(self.id.map(|id| ("id".into(), id.cast_signed().into())));
         let data = self.data.as_ref().map(|data| data.display().to_string());
         flags.extend(data.map(|data| ("data".into(), data.into())));
         let flags = Settings::try_from(flags).map_err(anyhow::Error::msg)?;
-        self.files.merge(flags, ZooCfg::place)
+        self.files
+            .merge(flags.over(from_variables()?), ZooCfg::place)
     }
 
     pub(crate) fn place(&self) -> anyhow::Result<MemberDirectory> {

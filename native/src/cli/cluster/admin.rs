@@ -4,6 +4,7 @@ mod leader;
 mod level;
 mod may_stop;
 mod members;
+mod new_cluster;
 mod operator;
 mod outcome;
 mod pending;
@@ -23,13 +24,13 @@ use otterkeeper_server::diagnosis::verdict::{pending_changes, verdict};
 use serde_json::{Value, json};
 
 use self::survey::survey;
-use super::config;
+use super::{config, prepare};
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::print::outln;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::{Remote, Servers};
 
-/// Show cluster status, transfer leadership, or change the membership.
+/// Set up a cluster, show its status, transfer leadership, or change the membership.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -38,6 +39,11 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
+    /// Write a folder with settings, certificates and secrets for each machine of a cluster, and
+    /// one for its operator.
+    Prepare(prepare::Args),
+    /// Found a new, empty cluster, once all of its servers are running. Never automate this.
+    Init(new_cluster::Init),
     /// Print the role and state of each member.
     Status(Status),
     /// Print the members in the format of /zookeeper/config.
@@ -74,6 +80,9 @@ enum Command {
     /// Raise the feature level after all members are upgraded. Older versions cannot rejoin
     /// afterwards.
     RaiseLevel(operator::Operator),
+    /// Let a restored or recovered cluster serve at once. Safe only if no client of the lost
+    /// cluster still believes that it holds a lock.
+    EndWait(operator::Operator),
     /// Make a mirror take over from ZooKeeper once ZooKeeper's client ports are closed and every
     /// write is copied.
     TakeOver(take_over::Args),
@@ -90,6 +99,8 @@ pub(crate) struct Status {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
+        Command::Prepare(args) => prepare::run(&args),
+        Command::Init(args) => new_cluster::init(&args),
         Command::Status(args) => status(args),
         Command::Config { remote, config } => {
             remote.run(async |session| config::run(config, session).await)
@@ -106,6 +117,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Promote(args) => members::promote(args),
         Command::Remove(args) => members::remove(args),
         Command::RaiseLevel(operator) => level::raise(&operator),
+        Command::EndWait(operator) => new_cluster::end_wait(&operator),
         Command::TakeOver(args) => take_over::run(&args),
     }
 }

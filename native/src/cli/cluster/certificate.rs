@@ -27,9 +27,9 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The days for which an authority is valid.
 const AUTHORITY_DAYS: u32 = 3_650;
 /// The days for which other certificates are valid by default.
-const DAYS: u32 = 365;
+pub(super) const DAYS: u32 = 365;
 /// The name of the authority's files.
-const AUTHORITY: &str = "authority";
+pub(super) const AUTHORITY: &str = "authority";
 /// How far the clocks of other machines may lag.
 const GRACE: Duration = Duration::from_secs(60 * 60);
 
@@ -81,13 +81,19 @@ enum Command {
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     match &args.command {
-        Command::Authority { directory } => authority(directory)?,
+        Command::Authority { directory } => {
+            authority(directory)?;
+            print_files(directory, AUTHORITY);
+        }
         Command::Issue {
             directory,
             name,
             hosts,
             days,
-        } => issue(directory, name, hosts, *days)?,
+        } => {
+            issue(directory, name, hosts, *days)?;
+            print_files(directory, name);
+        }
         Command::Renew {
             directory,
             names,
@@ -97,7 +103,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn authority(directory: &Path) -> anyhow::Result<()> {
+pub(super) fn authority(directory: &Path) -> anyhow::Result<()> {
     // Java keeps one authority per name, so an old and a new one in the same file must differ.
     let name = format!("Otterkeeper authority {:.8}", RandomId::draw()?.to_string());
     let mut params = params(&name, &[], AUTHORITY_DAYS)?;
@@ -108,7 +114,12 @@ fn authority(directory: &Path) -> anyhow::Result<()> {
     store(directory, AUTHORITY, &certificate.pem(), &key)
 }
 
-fn issue(directory: &Path, name: &str, hosts: &[String], days: u32) -> anyhow::Result<()> {
+pub(super) fn issue(
+    directory: &Path,
+    name: &str,
+    hosts: &[String],
+    days: u32,
+) -> anyhow::Result<()> {
     if name.is_empty() || name.contains('/') || name == AUTHORITY {
         bail!("{name:?} is not a valid certificate name");
     }
@@ -161,11 +172,11 @@ fn params(name: &str, hosts: &[String], days: u32) -> anyhow::Result<Certificate
 fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyhow::Result<()> {
     std::fs::create_dir_all(directory)?;
     let key = key.serialize_pem();
-    let mut files = Vec::new();
-    for (file, text, mode) in [
-        (format!("{name}-key.pem"), &*key, 0o600),
-        (format!("{name}.pem"), certificate, 0o644),
-    ] {
+    let mut written = Vec::new();
+    for (file, (text, mode)) in files(name)
+        .into_iter()
+        .zip([(&*key, 0o600), (certificate, 0o644)])
+    {
         let path = directory.join(file);
         if path.exists() {
             let (path, directory) = (path.display(), directory.display());
@@ -179,11 +190,18 @@ fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyh
         let mut new = AtomicFile::create(&path).with_context(unusable)?;
         new.file.set_permissions(Permissions::from_mode(mode))?;
         new.file.write_all(text.as_bytes()).with_context(unusable)?;
-        files.push((new, path));
+        written.push(new);
     }
-    for (new, path) in files {
-        new.keep()?;
-        doneln!("{}", path.display());
+    Ok(written.into_iter().try_for_each(AtomicFile::keep)?)
+}
+
+/// The names of the files with a key and with its certificate.
+pub(super) fn files(name: &str) -> [String; 2] {
+    [format!("{name}-key.pem"), format!("{name}.pem")]
+}
+
+fn print_files(directory: &Path, name: &str) {
+    for file in files(name) {
+        doneln!("{}", directory.join(file).display());
     }
-    Ok(())
 }

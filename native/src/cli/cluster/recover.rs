@@ -12,6 +12,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, bail};
 use otterkeeper_node::base::id::{Index, LogId, NodeId, ReplicaId};
+use otterkeeper_node::lifecycle::advice_on_removed_peers;
 use otterkeeper_node::members::{Member, MemberRole};
 use otterkeeper_server::os;
 use otterkeeper_server::storage::identity::Identity;
@@ -23,7 +24,7 @@ use self::survivor::{Survivor, unusable};
 use super::admin::survey::status_of;
 use crate::cli::args::lock_wait::LockWait;
 use crate::cli::args::place::{SettingsFiles, misused};
-use crate::cli::console::print::doneln;
+use crate::cli::console::print::{doneln, errln};
 use crate::cli::remote::protection::Access;
 
 /// A member that accepts no connection within this time counts as lost.
@@ -90,6 +91,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let survivor = Survivor::read(path)?;
     let id = survivor.identity.node;
     survivor.check_recoverable()?;
+    let wait = args.wait.notice(&settings)?;
     if !args.force {
         refuse_if_others_answer(&args.access.or_those_of(&settings), &survivor)?;
     }
@@ -98,14 +100,14 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     os::become_owner_of(path).with_context(|| unusable(path))?;
     let (cluster, state) =
         new_cluster::recover(path, own, args.wait.is_on()).with_context(|| unusable(path))?;
-    let (znodes, next) = (
-        state.tree().count(),
-        next_steps(cluster) + args.wait.notice(),
-    );
+    let (znodes, next) = (state.tree().count(), next_steps(cluster) + &wait);
     doneln!(
         "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \
          acknowledged without this member are missing.\n{next}"
     );
+    if let Some(stale) = advice_on_removed_peers(settings.peers(), &state) {
+        errln!("warning: {stale}");
+    }
     Ok(ExitCode::SUCCESS)
 }
 

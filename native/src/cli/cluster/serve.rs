@@ -58,17 +58,15 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
     let read = move || args.files.below(args.settings.clone());
     match read().and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {
         Ok(launch) => {
-            let launch = launch
-                .with_settings_file(file.as_deref())
-                .reloading(move || {
-                    // A pipe is empty by now, which would reset every setting.
-                    ensure!(
-                        file.as_deref()
-                            .is_none_or(|file| file.is_file() || !file.exists()),
-                        "--config is not a regular file, so it cannot be read again"
-                    );
-                    Ok(read()?.0)
-                });
+            let launch = launch.reloading(move || {
+                // A pipe is empty by now, which would reset every setting.
+                ensure!(
+                    file.as_deref()
+                        .is_none_or(|file| file.is_file() || !file.exists()),
+                    "--config is not a regular file, so it cannot be read again"
+                );
+                Ok(read()?.0)
+            });
             launch.run(&misspelt_variables(), colours(), args.peer_proxy)
         }
         Err(error) => Ok(misused(error)),

@@ -192,11 +192,32 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     (
         "serve",
         [
-            "serve --id 1 --data /var/lib/otterkeeper",
+            "serve --id 1 --data /var/lib/otterkeeper/data",
             "serve --config server.toml",
         ],
     ),
     ("cluster", ["cluster status", "cluster add"]),
+    (
+        "cluster prepare",
+        [
+            "cluster prepare cluster keeper1 keeper2 keeper3",
+            "cluster prepare cluster keeper4",
+        ],
+    ),
+    (
+        "cluster init",
+        [
+            "cluster init",
+            "cluster init --server 10.0.0.1:8080 --wait 5m",
+        ],
+    ),
+    (
+        "cluster end-wait",
+        [
+            "cluster end-wait",
+            "cluster end-wait --server 10.0.0.1:8080",
+        ],
+    ),
     (
         "cluster status",
         ["cluster status", "cluster status --json"],
@@ -321,7 +342,7 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     (
         "restore",
         [
-            "restore monday.backup --id 1 --data /var/lib/otterkeeper",
+            "restore monday.backup --id 1 --data /var/lib/otterkeeper/data",
             "restore monday.backup --config /etc/otterkeeper/otterkeeper.toml",
         ],
     ),
@@ -329,13 +350,13 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
         "import-zookeeper",
         [
             "import-zookeeper /var/lib/zookeeper --check",
-            "import-zookeeper /var/lib/zookeeper --id 1 --data /var/lib/otterkeeper",
+            "import-zookeeper /var/lib/zookeeper --id 1 --data /var/lib/otterkeeper/data",
         ],
     ),
     (
         "mirror",
         [
-            "mirror --from zoo.cfg --id 1 --data /var/lib/otterkeeper",
+            "mirror --from zoo.cfg --id 1 --data /var/lib/otterkeeper/data",
             "mirror --from zoo.cfg --config otterkeeper.toml --take-over",
         ],
     ),

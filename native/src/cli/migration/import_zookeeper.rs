@@ -94,6 +94,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         writeln!(out, "note: {doubt}")?;
     }
     if let Some(warning) = args.place.memory_warning(machine.tree()) {
+        if args.check {
+            bail!(warning);
+        }
         writeln!(io::stderr(), "warning: {warning}")?;
     }
     if let Some(place) = place {

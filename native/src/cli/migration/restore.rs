@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use otterkeeper_node::lifecycle::Intent;
+use otterkeeper_node::lifecycle::{Intent, advice_on_removed_peers};
 use otterkeeper_node::node::Inheritance;
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::wire::snapshot::Counts;
@@ -32,21 +32,23 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let place = args.place.place()?;
+    let (settings, _) = args.place.settings()?;
+    let wait = args.wait.notice(&settings)?;
     let (meta, machine) = read::<Machine>(&args.file)?;
     let (znodes, sessions) = (machine.tree().count(), machine.session_count());
     let restored = summary(&meta, Counts { znodes, sessions });
     let warning = args.place.memory_warning(machine.tree());
+    let stale = advice_on_removed_peers(settings.peers().filter(|id| *id != place.id), &machine);
     let cluster = place.found(
         Intent::Restore,
         Inheritance::new(machine, meta.last, meta.stamp).waiting_for_locks(args.wait.is_on()),
     )?;
     let data = place.data.display();
     doneln!(
-        "restored {restored} into {data}.\n{}{}",
-        next_steps(cluster),
-        args.wait.notice()
+        "restored {restored} into {data}.\n{}{wait}",
+        next_steps(cluster)
     );
-    if let Some(warning) = warning {
+    for warning in warning.into_iter().chain(stale) {
         writeln!(io::stderr(), "warning: {warning}")?;
     }
     Ok(ExitCode::SUCCESS)

@@ -1,7 +1,6 @@
 //! Short HTTP requests of commands that need no session.
 
-use core::cell::Cell;
-use core::future::poll_fn;
+use core::future::{poll_fn, ready};
 use core::pin::Pin;
 use core::time::Duration;
 
@@ -11,11 +10,13 @@ use axum::http::{Request, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
-use futures_util::TryFutureExt;
 use hyper::body::Incoming;
 use otterkeeper_client::dial;
-use otterkeeper_server::net::http_client::{fetch, send};
+use otterkeeper_server::net::http_client::{FetchError, fetch, send};
+use otterkeeper_server::security::local_token;
 use serde::Deserialize;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout};
 
 use super::protection::Access;
 
@@ -73,10 +74,9 @@ async fn request(
     users: &[String],
     body: &str,
 ) -> Result<(u16, String), NoReply> {
-    let has_connected = Cell::new(false);
-    let no_reply = |why| NoReply {
+    let unsent = |why| NoReply {
         why,
-        may_have_changed: has_connected.get() && method != "GET",
+        may_have_changed: false,
     };
     let mut request = Request::builder()
         .method(method)
@@ -90,26 +90,46 @@ async fn request(
     if let Some(cluster) = &access.cluster {
         request = request.header(otterkeeper_api::CLUSTER_HEADER, cluster);
     }
-    let request = authorize(request, access, users.iter().map(String::as_str)).map_err(no_reply)?;
+    let token = access.token().map_err(unsent)?;
     otterkeeper_client::resolve(server)
         .await
-        .map_err(|error| no_reply(error.to_string()))?;
-    let tls = access.tls();
-    let connect = dial(server, tls.as_ref()).inspect_ok(|_| has_connected.set(true));
-    let reply = fetch(connect, server, request, Body::from(body.to_owned()), limit).await;
-    let (code, body) = reply.map_err(|error| no_reply(error.to_string()))?;
+        .map_err(|error| unsent(error.to_string()))?;
+    let started = Instant::now();
+    let stream = timeout(limit, dial(server, access.tls().as_ref())).await;
+    let stream = stream.map_err(|_| FetchError::TimedOut);
+    let stream = stream.and_then(|stream| stream.map_err(FetchError::Connection));
+    let stream = stream.map_err(|error| unsent(error.to_string()))?;
+    let request = authorize(
+        request,
+        token,
+        users.iter().map(String::as_str),
+        stream.get_ref(),
+    );
+    let (body, left) = (
+        Body::from(body.to_owned()),
+        limit.saturating_sub(started.elapsed()),
+    );
+    let reply = fetch(ready(Ok(stream)), server, request, body, left).await;
+    let (code, body) = reply.map_err(|error| NoReply {
+        why: error.to_string(),
+        may_have_changed: method != "GET",
+    })?;
     Ok((code.as_u16(), String::from_utf8_lossy(&body).into_owned()))
 }
 
-/// Adds the credentials of these users, and the administrator's token if there is one.
+/// Adds the credentials of these users, and the administrator's token. Without one, that is the
+/// local token, if the server at the other end of `socket` accepts it.
 fn authorize<'a>(
     request: Builder,
-    access: &Access,
+    token: Option<String>,
     users: impl Iterator<Item = &'a str>,
-) -> Result<Builder, String> {
+    socket: &TcpStream,
+) -> Builder {
+    let local = || local_token::authorization(socket.peer_addr().ok()?, request.uri_ref()?.path());
+    let token = token.or_else(local);
     let users = users.map(|user| format!("Basic {}", BASE64.encode(user)));
     let add = |request: Builder, proof: String| request.header(header::AUTHORIZATION, proof);
-    Ok(users.chain(access.token()?).fold(request, add))
+    users.chain(token).fold(request, add)
 }
 
 /// Why a streamed response could not be started.
@@ -138,7 +158,8 @@ pub(crate) async fn stream(
     let stream = dial(server, access.tls().as_ref()).await;
     let stream = stream.map_err(|error| lost(&error))?;
     let request = request.header(header::HOST, server);
-    let request = authorize(request, access, users).map_err(NoStream::Lost)?;
+    let token = access.token().map_err(NoStream::Lost)?;
+    let request = authorize(request, token, users, stream.get_ref());
     let request = request.body(Body::empty()).map_err(|error| lost(&error))?;
     let response = send(stream, request).await;
     let response = response.map_err(|error| lost(&error))?;

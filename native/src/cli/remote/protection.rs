@@ -37,7 +37,7 @@ pub(crate) struct Access {
     )]
     tls_key: Option<PathBuf>,
     /// Admin token configured on the servers: either the token itself, or @FILE to read it from a
-    /// file.
+    /// file. Your own servers on loopback need none.
     #[arg(
         long,
         env = "OTTERKEEPER_ADMIN_TOKEN",

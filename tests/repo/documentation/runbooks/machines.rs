@@ -45,7 +45,7 @@ pub(super) fn skip_if_unchanged(sections: &[&str]) -> bool {
 pub(super) fn runbook(section: &str) -> Vec<String> {
     let blocks = runbooks().filter(|block| block.section == section);
     // Today's pages lack the texts that these steps replace.
-    let file = Path::new("docs/recovery.md");
+    let file = Path::new("docs/members.md");
     blocks.map(|block| upgraded(file, block.text)).collect()
 }
 
@@ -81,9 +81,9 @@ impl Machines {
         ]
         .into();
         (1..=4).for_each(|id| machines.install(id, session_max_ms));
-        machines
-            .operator
-            .type_in("# On every machine\nsystemctl start otterkeeper");
+        machines.operator.type_in(
+            "# On every machine\nsystemctl start otterkeeper\n# Anywhere\notterkeeper cluster init",
+        );
         machines.wait_for_voters(&[1, 2, 3]);
         machines
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Cluster;
 use super::credentials::{Credentials, LOGIN};
-use crate::process::{python, wait_until};
+use crate::process::{Member, otterkeeper, python, wait_until};
 
 impl Cluster {
     /// Starts a secure cluster, and waits until each member serves.
@@ -15,8 +15,28 @@ impl Cluster {
     pub fn start_secure(members: usize, settings: &str) -> Self {
         let mut cluster = Self::prepare_secure(members, settings);
         cluster.run_all();
-        cluster.wait_all();
+        cluster.init();
         cluster
+    }
+
+    /// Founds the cluster of members that were just started, and waits until it serves.
+    #[track_caller]
+    pub fn init(&self) {
+        let (server, token) = (&self.member(0).http, self.credentials().path("token"));
+        let token = format!("--admin-token=@{token}");
+        let done = otterkeeper(&["cluster", "init", "--wait=2m", &token, "--server", server]);
+        assert!(done.status.success(), "{done:?}");
+        let running = self.members.iter().filter(|member| member.pid().is_some());
+        running.for_each(Member::wait);
+    }
+
+    /// Replaces the only member's cluster by an empty one.
+    #[track_caller]
+    pub fn begin_afresh(&mut self) {
+        self.kill(0);
+        self.wipe(0, false);
+        self.run(0);
+        self.init();
     }
 
     /// Members that are not started yet, whose settings files end with these lines. They accept

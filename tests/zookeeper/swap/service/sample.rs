@@ -62,6 +62,7 @@ fn no_sample_founds_a_cluster_beside_zookeeper() {
     }
 
     let service = site.start_service(1);
+    wait_for_success(&["cluster", "init", "--server", &site.quorum(1)]);
     wait_for_success(&["create", "/new", "--server", &site.quorum(1)]);
     drop(service);
     write(&signs[0], "");
@@ -70,13 +71,13 @@ fn no_sample_founds_a_cluster_beside_zookeeper() {
     drop(service);
 
     fs::remove_dir_all(site.path(1, super::DATA)).unwrap();
-    fs::remove_file(site.path(1, &format!("{SETTINGS}.cluster"))).unwrap();
     install(
         &site,
         SETTINGS,
         &format!("{sample}peer = ['1=ws://127.0.0.1:8080']\n"),
     );
     let _service = site.start_service(1);
+    wait_for_success(&["cluster", "init", "--server", &site.quorum(1)]);
     wait_for_success(&["create", "/new", "--server", &site.quorum(1)]);
 }
 

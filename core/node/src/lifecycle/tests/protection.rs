@@ -57,14 +57,6 @@ fn a_claim_of_a_newer_configuration_admits_a_stranger_only_if_it_can_be_trusted(
 }
 
 #[test]
-fn a_server_is_listed_only_with_both_its_id_and_its_address() {
-    let lifetime = restarted(|_, _| {});
-    let servers = [(1, "host1:1"), (1, "other:1"), (2, "host1:1")];
-    let listed = servers.map(|(id, address)| lifetime.lists(NodeId(id), address));
-    assert_eq!(listed, [true, false, false]);
-}
-
-#[test]
 fn a_new_replica_must_demand_as_much_as_this_member_but_a_member_need_not() {
     let node = node_among(1..=2);
     for (trust, from, replica, tls, refusal) in [
@@ -75,16 +67,20 @@ fn a_new_replica_must_demand_as_much_as_this_member_but_a_member_need_not() {
         (Authenticated, 2, 9, false, Some("--tls-cert")),
         (Exposed, 2, 0, false, None),
     ] {
+        let demands = |tls: bool| Demands {
+            restrictions: tls
+                .then(|| ("tls-cert".into(), "set".into()))
+                .into_iter()
+                .collect(),
+            ..Demands::default()
+        };
         let lifetime = restarted(|settings, _| {
-            (settings.peer_trust, settings.demands.tls) = (trust, true);
+            (settings.peer_trust, settings.demands) = (trust, demands(true));
         });
         let peer = Greeting {
             from: NodeId(from),
             replica: Uid(replica),
-            demands: Demands {
-                tls,
-                ..Demands::default()
-            },
+            demands: demands(tls),
             ..member_of(OURS)
         };
         match (lifetime.vet(&peer, Some(node.view())), refusal) {

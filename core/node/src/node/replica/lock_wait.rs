@@ -23,6 +23,12 @@ pub(in crate::node) struct LockWait {
     proposed_in: Option<Term>,
 }
 
+/// How long the wait lasts. A leader grants a silent session a third more than its timeout.
+#[must_use]
+pub const fn lock_wait_length(session_max: Span) -> Span {
+    Span(session_max.0 / 3 * 4)
+}
+
 /// Makes a new cluster's first state wait, or not.
 pub(in crate::node) fn mark(state: &mut Machine, waits: bool) {
     state.sessions.close(LOCK_WAIT_SESSION);
@@ -49,8 +55,7 @@ impl Replica {
             return;
         };
         if self.barred.is_none() && self.raft.leader().is_some() {
-            // A leader grants a silent session a third more than its timeout.
-            let length = Span(self.config.session_max.0 / 3 * 4);
+            let length = lock_wait_length(self.config.session_max);
             self.lock_wait.ends_at.get_or_insert(self.now + length);
         }
         if !self.waits_for_old_locks()

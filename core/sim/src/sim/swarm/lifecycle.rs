@@ -92,6 +92,8 @@ struct World {
     chaos_until: Time,
     /// When the preconditions of the `one-history` property were deliberately violated.
     may_split: Option<Time>,
+    /// Whether the operator knows that the cluster has never had data.
+    is_new: bool,
     /// Whether the two clusters may first meet when the new one is too old to yield.
     may_meet_late: bool,
     /// Until then, clients of a lost cluster may believe that they hold its locks.
@@ -142,6 +144,7 @@ impl World {
             backup: None,
             chaos_until: START,
             may_split: None,
+            is_new: false,
             may_meet_late: false,
             locks_end_at: Time(0),
             skips_wait: false,

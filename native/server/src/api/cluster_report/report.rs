@@ -97,6 +97,7 @@ fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
             let silence = peers.silence_of(link.to).filter(|_| !link.is_up);
             Link {
                 silent_ms: silence.map(|time| time.as_millis() as u64),
+                error: peers.last_error(link.to).filter(|_| !link.is_up),
                 ..of_link(&link, streams.iter().find(|peer| peer.id == link.to))
             }
         })
@@ -111,6 +112,7 @@ fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
         round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
         min_round_trip_us: link.min_round_trip.map(|time| time.as_micros() as u64),
         silent_ms: None,
+        error: None,
         sent_bytes: link.sent_bytes,
         received_bytes: link.received_bytes,
         matched: stream.map(|peer| Decimal(peer.matched.0)),

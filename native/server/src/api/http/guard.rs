@@ -11,13 +11,12 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
 use otterkeeper_api::CLUSTER_HEADER;
-use otterkeeper_node::service::machine::Machine;
-
+use otterkeeper_node::node::View;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 use super::arrival::Arrival;
-use super::input::{Caller, credentials};
+use super::input::{Caller, credentials, has_token};
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_enter, running, text_of};
 use super::{admission, config_acl};
@@ -32,7 +31,7 @@ const LOOKUP_LIMIT: Duration = Duration::from_secs(1);
 pub(super) async fn check(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-    mut request: Request,
+    request: Request,
     next: Next,
 ) -> Response {
     let route = request.extensions().get().map_or("", MatchedPath::as_str);
@@ -58,18 +57,12 @@ pub(super) async fn check(
     let permitted = async {
         check_origin(access, &site, headers).await?;
         check_reach(reach, &site, &arrival, headers).await?;
-        let clearance = permit(access, &site, &arrival, headers).await?;
+        permit(access, &site, &arrival, headers).await?;
         check_cluster(&site, headers).await?;
-        Ok((
-            clearance,
-            is_exempt(access, &site, &arrival, headers).await?,
-        ))
+        is_exempt(access, &site, &arrival, headers).await
     };
     let admitted = match permitted.await {
-        Ok((clearance, is_exempt)) => {
-            request.extensions_mut().insert(clearance);
-            admission::admit((access, is_exempt), &site, &arrival, request).await
-        }
+        Ok(is_exempt) => admission::admit((access, is_exempt), &site, &arrival, request).await,
         Err(refusal) => Err(refusal),
     };
     let request = match admitted {
@@ -224,51 +217,30 @@ async fn is_member_host(site: &SiteHandle, ip: IpAddr) -> Result<bool, Refusal> 
     Ok(found.any(|address| address.ip().to_canonical() == ip.to_canonical()))
 }
 
-/// What a permitted request may see. Handlers get it as an extension.
-#[derive(Clone, Copy)]
-pub(super) struct Clearance {
-    ignores_acls: bool,
-}
-
-impl Clearance {
-    /// Checks that the request may have all of this state, which can be newer than the one that the
-    /// guard saw.
-    pub(super) fn covers(self, machine: &Machine) -> Result<(), Refusal> {
-        if self.ignores_acls || machine.hides_nothing() {
-            Ok(())
-        } else {
-            Err(only_administrators())
-        }
-    }
-}
-
 /// Checks that the sender of a request has this access.
 pub(super) async fn permit(
     access: Access,
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
-) -> Result<Clearance, Refusal> {
+) -> Result<(), Refusal> {
     let is_closed = |part| site.security.closed.contains(&part);
     match access {
-        Access::Everything => return may_see_everything(site, arrival, headers).await,
-        Access::Administration => may_administer(site, arrival, headers).await?,
-        Access::Page | Access::Metrics | Access::Status => {
-            if access.part().is_some_and(is_closed) {
-                may_administer(site, arrival, headers).await?;
-            }
+        Access::Administration | Access::Everything => may_administer(site, arrival, headers).await,
+        Access::Page | Access::Metrics | Access::Status if access.part().is_some_and(is_closed) => {
+            may_administer(site, arrival, headers).await
         }
-        Access::Clients(word) => may_see_clients(word, site, arrival, headers).await?,
-        Access::Health | Access::Description => {}
+        Access::Clients(word) => may_see_clients(word, site, arrival, headers).await,
+        Access::Page | Access::Metrics | Access::Status => Ok(()),
+        Access::Health | Access::Description => Ok(()),
         // The handler checks again, with the access level of the command.
-        Access::Command => {}
+        Access::Command => Ok(()),
         // The node checks these, as it does on the ZooKeeper port.
-        Access::Connect | Access::Session | Access::Read | Access::Write | Access::Reconfig => {}
-        Access::Peer => {}
+        Access::Connect | Access::Session | Access::Read | Access::Write | Access::Reconfig => {
+            Ok(())
+        }
+        Access::Peer => Ok(()),
     }
-    Ok(Clearance {
-        ignores_acls: false,
-    })
 }
 
 /// Whether the sender could download a backup, and so may see any path.
@@ -280,7 +252,7 @@ pub(super) async fn may_see_paths(
     check_reach(Access::Everything.reach("POST"), site, arrival, headers)
         .await
         .is_ok()
-        && may_see_everything(site, arrival, headers).await.is_ok()
+        && may_administer(site, arrival, headers).await.is_ok()
 }
 
 async fn may_administer(
@@ -289,57 +261,31 @@ async fn may_administer(
     headers: &HeaderMap,
 ) -> Result<(), Refusal> {
     let security = &site.security;
-    if !security.guards_administration() {
-        return may_administer_by_default(site, arrival, headers).await;
-    }
     if security.admin_listen.is_some() && !arrival.is_for_administrators {
         let why =
             "administration is served on a separate port: use the server's --admin-listen address";
         return Err(Refusal::forbidden(why));
     }
-    if !security.has_admin_credentials() || proves_administration(site, arrival, headers).await? {
+    if is_administrator(site, arrival, headers).await? {
         return Ok(());
     }
-    Err(only_administrators())
-}
-
-/// Without a configured administrator, only this machine and the members' machines administer.
-async fn may_administer_by_default(
-    site: &SiteHandle,
-    arrival: &Arrival,
-    headers: &HeaderMap,
-) -> Result<(), Refusal> {
-    if arrival.is_local
-        || arrival.proof.is_member
-        || proves_administration(site, arrival, headers).await?
-        || is_member_host(site, arrival.address.ip()).await?
-    {
-        return Ok(());
-    }
-    let why = "this server has no --admin-token, so it accepts administration only from the \
-               members' machines: run the command there, or give all servers a token";
-    Err(Refusal::forbidden(why).admins_only())
-}
-
-/// Whether the sender of a request has proved to be an administrator, or is one by the port that it
-/// uses.
-pub(super) async fn is_administrator(
-    site: &SiteHandle,
-    arrival: &Arrival,
-    headers: &HeaderMap,
-) -> Result<bool, Refusal> {
-    Ok(proves_administration(site, arrival, headers).await?
-        || site.security.guards_administration()
-            && may_administer(site, arrival, headers).await.is_ok())
-}
-
-fn only_administrators() -> Refusal {
-    let why = "only administrators may do that: pass the servers' --admin-token, or authenticate as the --super-digest user";
-    Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why).admins_only()
+    let why = match security.lack_of_administrator() {
+        Some(advice) => return Err(Refusal::forbidden(advice).admins_only()),
+        None if security.accepts_local_token => {
+            "only administrators may do that: run `otterkeeper` as the server's user on its machine, \
+             send the token in that user's ~/.local/state/otterkeeper/local-token, or give the \
+             servers an --admin-token"
+        }
+        None => {
+            "only administrators may do that: pass the servers' --admin-token, or authenticate as \
+             the --super-digest user"
+        }
+    };
+    Err(Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why).admins_only())
 }
 
 /// Whether the sender of a request has proved to be an administrator.
-async fn proves_administration(
+pub(super) async fn is_administrator(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
@@ -348,6 +294,7 @@ async fn proves_administration(
     let subject = arrival.proof.subject.as_deref();
     if subject.is_some_and(|subject| security.is_admin_certificate(subject))
         || has_token(security, headers)
+        || arrival.proof.is_member && !security.has_admin_credentials()
     {
         return Ok(true);
     }
@@ -364,37 +311,17 @@ async fn proves_administration(
     .await?
 }
 
-/// Checks the permission that a backup requires.
-pub(super) async fn may_see_everything(
-    site: &SiteHandle,
-    arrival: &Arrival,
-    headers: &HeaderMap,
-) -> Result<Clearance, Refusal> {
-    may_administer(site, arrival, headers).await?;
-    may_read_all_data(site, arrival, headers).await
-}
-
-/// Checks that the sender is an administrator, or that the tree hides nothing from it.
+/// Whether the sender satisfies `enforce-auth`, and no ACL hides anything from it.
 async fn may_read_all_data(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
-) -> Result<Clearance, Refusal> {
-    let clearance = Clearance {
-        ignores_acls: is_administrator(site, arrival, headers).await?,
-    };
-    if clearance.ignores_acls {
-        return Ok(clearance);
-    }
+) -> Result<bool, Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
     site.get(move |site| {
-        running(site)?.with_view(|view| {
-            // This applies `enforce-auth`.
-            caller
-                .identities(view)
-                .map_err(|error| Refusal::of(error, "the Authorization header"))?;
-            clearance.covers(view.machine()).map(|()| clearance)
-        })
+        let may_read =
+            |view: View<'_>| caller.identities(view).is_ok() && view.machine().hides_nothing();
+        Ok(running(site)?.with_view(may_read))
     })
     .await?
 }
@@ -405,27 +332,18 @@ async fn may_see_clients(
     arrival: &Arrival,
     headers: &HeaderMap,
 ) -> Result<(), Refusal> {
+    // Reading these lists is not administration, so by default only the data's ACLs decide.
     if site.call(move |_, monitor| monitor.allows(word)).await?
-        || proves_administration(site, arrival, headers).await?
+        || is_administrator(site, arrival, headers).await?
+        || !site.security.guards_administration()
+            && may_read_all_data(site, arrival, headers).await?
     {
         return Ok(());
     }
-    // Reading these lists is not administration, so by default only the data's ACLs decide.
-    let clearance = if site.security.guards_administration() {
-        may_see_everything(site, arrival, headers).await
-    } else {
-        may_read_all_data(site, arrival, headers).await
-    };
-    match clearance {
-        Ok(_) => Ok(()),
-        Err(refusal) if refusal.code.is_server_error() => Err(refusal),
-        Err(_) => {
-            let why = format!(
-                "only administrators may see this: pass the servers' --admin-token, or add {word} to --four-letter-words"
-            );
-            Err(Refusal::forbidden(why).admins_only())
-        }
-    }
+    let why = format!(
+        "only administrators may see this: pass the servers' --admin-token, or add {word} to --four-letter-words"
+    );
+    Err(Refusal::forbidden(why).admins_only())
 }
 
 /// The names under which the audit log lists the sender of a request.
@@ -440,16 +358,6 @@ fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<Strin
     names.map(str::to_owned).collect()
 }
 
-/// Whether a request has the token of the administrators.
-pub(super) fn has_token(security: &Security, headers: &HeaderMap) -> bool {
-    headers.get_all(header::AUTHORIZATION).iter().any(|value| {
-        let given = value.to_str().ok().and_then(|value| value.split_once(' '));
-        given.is_some_and(|(scheme, token)| {
-            scheme.eq_ignore_ascii_case("bearer") && security.is_admin_token(token.as_bytes())
-        })
-    })
-}
-
 /// Whether a request comes from an administrator or a member, who are exempt from the client
 /// limits.
 async fn is_exempt(
@@ -462,8 +370,7 @@ async fn is_exempt(
         Access::Read | Access::Write => {
             arrival.proof.is_member || is_administrator(site, arrival, headers).await?
         }
-        Access::Everything => true,
-        Access::Administration => site.security.guards_administration(),
+        Access::Administration | Access::Everything => true,
         _ => false,
     })
 }
@@ -518,10 +425,8 @@ mod tests {
 
     #[test]
     fn a_token_is_compared_as_a_whole() {
-        let security = Security {
-            admin_token: Secret::read("otter").ok(),
-            ..Security::default()
-        };
+        let security = Security::default();
+        security.secrets.write().admin_token = Secret::read("otter").ok();
         for (value, is_right) in [
             ("Bearer otter", true),
             ("bearer  otter ", true),

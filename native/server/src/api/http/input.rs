@@ -9,12 +9,14 @@ use bytes::Bytes;
 pub(super) use otterkeeper_api::flag;
 use otterkeeper_node::node::View;
 use otterkeeper_node::request::{Error, Identity};
+use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::service::path;
 use serde::de::DeserializeOwned;
 
 use super::arrival::Arrival;
 use super::refusal::Refusal;
 use super::site::SiteHandle;
+use crate::security::Security;
 
 /// The query of a request.
 pub(super) struct Params<T>(pub(super) T);
@@ -75,17 +77,21 @@ impl Caller {
                 .settle(scheme, proof.as_bytes());
             verified.extend(settled.unwrap_or_default());
         }
-        Ok(Self {
+        let mut caller = Self {
             address: arrival.address.to_string(),
             verified,
             proofs,
-        })
+        };
+        if arrival.takes_token(&site.security) && has_token(&site.security, headers) {
+            caller.make_administrator();
+        }
+        Ok(caller)
     }
 
-    /// Adds an identity of this scheme that has no name.
-    pub(super) fn grant(&mut self, scheme: &str) {
+    /// Lets this client pass every ACL, and `enforce-auth`.
+    pub(super) fn make_administrator(&mut self) {
         self.verified.push(Identity {
-            scheme: scheme.into(),
+            scheme: SUPER.into(),
             id: String::new(),
         });
     }
@@ -110,7 +116,7 @@ pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, 
         let proof = String::from_utf8(BASE64.decode(proof.trim()).ok()?).ok()?;
         Some(("digest".to_owned(), proof))
     };
-    // A token is for administrators, and is not an identity that the node knows.
+    // The server checks a token, not the node.
     let is_token = |value: &&header::HeaderValue| {
         let scheme = value.as_bytes().get(..7);
         scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case(b"bearer "))
@@ -123,5 +129,15 @@ pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, 
             Error::AuthFailed.name(),
             UNREADABLE,
         )
+    })
+}
+
+/// Whether a request has the token of the administrators.
+pub(super) fn has_token(security: &Security, headers: &HeaderMap) -> bool {
+    headers.get_all(header::AUTHORIZATION).iter().any(|value| {
+        let given = value.to_str().ok().and_then(|value| value.split_once(' '));
+        given.is_some_and(|(scheme, token)| {
+            scheme.eq_ignore_ascii_case("bearer") && security.is_admin_token(token.as_bytes())
+        })
     })
 }

@@ -9,6 +9,7 @@ pub(super) mod export;
 pub(super) mod figures;
 pub(super) mod leader;
 pub(super) mod members;
+pub(super) mod new_cluster;
 pub(super) mod recording;
 pub(super) mod status;
 pub(super) mod streaming_body;
@@ -53,7 +54,7 @@ pub(super) fn router() -> Router<SiteHandle> {
 
 /// The routes that the description has, by their paths there. Each needs a row in
 /// `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 25] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 27] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -82,6 +83,8 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 25] {
                 .post(leader::transfer)
                 .delete(leader::cancel),
         ),
+        ("/api/v1/init", post(new_cluster::init)),
+        ("/api/v1/lock-wait", delete(new_cluster::end_wait)),
         ("/api/v1/feature-level", post(leader::raise_level)),
         (
             "/api/v1/take-over",

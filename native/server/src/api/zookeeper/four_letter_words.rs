@@ -78,7 +78,7 @@ impl Allowed {
         self.opens_commands = is_open;
     }
 
-    pub(super) const fn opens_commands(&self) -> bool {
+    pub(crate) const fn opens_commands(&self) -> bool {
         self.opens_commands
     }
 

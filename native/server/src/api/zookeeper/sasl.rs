@@ -2,6 +2,7 @@
 //! `zk-sasl-md5`, quality of protection `auth`. Each connection has one conversation, whose outcome
 //! is the name of the user.
 
+use crate::security::Users;
 use core::mem;
 use std::collections::BTreeMap;
 
@@ -11,9 +12,6 @@ use md5::{Digest, Md5};
 const HOST: &str = "zk-sasl-md5";
 /// Limit on the length of a client's token in bytes. Valid ones have about 300.
 const TOKEN_LIMIT: usize = 4_096;
-
-/// Passwords by user name.
-pub type Users = BTreeMap<String, String>;
 
 /// Authentication has failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -29,11 +29,15 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
         Ok(Some(tls)) => {
             warnings.extend(tls.flaw());
             wrong.extend(misnamed(server, &tls));
+            // A swapped server's trust store may list only the other members' certificates.
+            let has_peers = server.members.len() > 1 && server.predecessor.data_dir.is_none();
+            wrong.extend(tls.self_rejection().filter(|_| has_peers));
         }
         Err(error) => wrong.push(error.to_string()),
     }
     warnings.extend(certificate_expiry::warnings());
     warnings.extend(server.security.readable_secrets.clone());
+    wrong.extend(server.security.secrets.read().mistake());
     let backups = server.backups.directory.as_deref();
     let state = data(&server.data).and_then(|()| state(server));
     for (flag, outcome) in [
@@ -161,20 +165,24 @@ fn state(server: &Setup) -> anyhow::Result<Option<String>> {
         if identity.record(&server.data)?.history().is_none() {
             return Ok(None);
         }
-        Ok(excess(server, Store::read(&server.data, &identity)?))
+        check_size(server, Store::read(&server.data, &identity)?)
     };
     read().with_context(|| server.data.display().to_string())
 }
 
-/// A warning if the stored tree exceeds the memory budget.
-fn excess(server: &Setup, boot: Boot) -> Option<String> {
-    Budget::new(server.memory_bytes).share()?;
+/// Fails if the stored tree exceeds the memory budget. Returns a remark if that is unknown.
+fn check_size(server: &Setup, boot: Boot) -> anyhow::Result<Option<String>> {
+    if Budget::new(server.memory_bytes).is_off() {
+        return Ok(None);
+    }
     match store::load(&server.data, boot, Inheritance::load) {
-        Ok(data) => budget::excess(server.memory_bytes, data.tree().counted_bytes())
-            .map(|warning| format!("warning: {warning}")),
-        Err(error) => Some(format!(
+        Ok(data) => match budget::excess(server.memory_bytes, data.tree().counted_bytes()) {
+            Some(excess) => bail!(excess),
+            None => Ok(None),
+        },
+        Err(error) => Ok(Some(format!(
             "not verified: whether the data fits the memory budget ({error:#})"
-        )),
+        ))),
     }
 }
 

@@ -7,7 +7,7 @@ use otterkeeper_node::lifecycle::Report;
 use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 
-use crate::member::start::Start;
+use crate::member::start::{Start, wants_local_token};
 use crate::migration::probe::{ClientPort, Served};
 use crate::os::address::port_of;
 use crate::security::ClientCertificates;
@@ -115,6 +115,10 @@ fn data(
         let before = ask();
         let Some(survey) = start.survey(server)? else {
             return match &start.settings.stray_data {
+                None if start.settings.needs_init => Ok(vec![
+                    "will start empty, and wait to be added, or for `otterkeeper cluster init`"
+                        .into(),
+                ]),
                 None => Ok(vec!["will start empty".into()]),
                 Some(advice) if server.members.len() == 1 && !server.joins => bail!("{advice}"),
                 Some(advice) => Ok(vec![format!("will wait to be added: {advice}")]),
@@ -122,6 +126,9 @@ fn data(
         };
         if let Report::Unknown(why) = &survey.report {
             bail!("ZooKeeper's data cannot be imported: {why}");
+        }
+        if let Some(excess) = &survey.excess {
+            bail!("{excess}");
         }
         let is_observer = start.predecessor.observers.contains_key(&server.node.id);
         let mut after = ask().or(before);
@@ -257,6 +264,12 @@ fn addresses(server: &Setup) -> impl Iterator<Item = String> {
 fn clients(server: &Setup) -> String {
     let mut who = match &server.node.enforce_auth[..] {
         [] => "any client, without a login".to_owned(),
+        schemes if schemes.iter().any(|scheme| scheme == "ip") => {
+            "anyone, because every client has an ip identity".to_owned()
+        }
+        schemes if schemes.iter().any(|scheme| scheme == "digest") => {
+            "anyone who makes up a name and a password, because digest checks none".to_owned()
+        }
         schemes => format!("clients that authenticate with {}", schemes.join(" or ")),
     };
     if server.security.certificate.is_some()
@@ -290,18 +303,14 @@ fn administrators(server: &Setup, config_acl: Option<Vec<Acl>>) -> String {
     let writers = config_writers(config_acl);
     let security = &server.security;
     let ways = [
+        (wants_local_token(server), "this user, with the local token"),
         (
-            !security.guards_administration(),
-            "anyone on the members' machines",
+            security.secrets.read().admin_token.is_some(),
+            "holders of --admin-token",
         ),
-        (security.admin_token.is_some(), "holders of --admin-token"),
         (
             !security.admin_certificates.is_empty(),
             "holders of an --admin-cert",
-        ),
-        (
-            security.admin_listen.is_some(),
-            "those who can reach --admin-listen",
         ),
         (
             server.node.super_digest.is_some(),
@@ -317,7 +326,10 @@ fn administrators(server: &Setup, config_acl: Option<Vec<Acl>>) -> String {
         ways.into_iter()
             .filter_map(|(applies, who)| applies.then_some(who)),
     );
-    format!("who administers: {}", ways.join(", "))
+    match &ways[..] {
+        [] => "who administers: nobody, until you set --admin-token".into(),
+        ways => format!("who administers: {}", ways.join(", ")),
+    }
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use crate::os::quoting::{inline, shell_word};
 use crate::os::{Owner, is_same_file};
 use crate::settings::control::StatusPort;
 use crate::settings::zookeeper::losses::{self, Loss};
-use crate::settings::{NO_ADMINISTRATOR, Running, Service, Settings, Setup, Surroundings, ZooCfg};
+use crate::settings::{Running, Service, Settings, Setup, Surroundings, ZooCfg};
 use crate::storage::identity::Identity;
 
 const INVISIBLE: &str = "no ZooKeeper process is visible. Run this beside it, as its user";
@@ -127,7 +127,7 @@ impl Review {
         if let Some(service) = &service {
             service.adopt(&mut settings, given)?;
         }
-        // Otherwise, every user of this machine would administer, which ZooKeeper never allowed.
+        // Otherwise, nobody could administer the service.
         let has_new_token = self.saves() && settings.generate_admin_token()?;
         let launch = Launch::new(settings, cfg, follower)?;
         let mut settings = launch.settings;
@@ -193,10 +193,7 @@ impl Review {
                 ));
             }
             let path = path.display();
-            // Saving has put the random token where administrators can read it.
-            let before = notes.len();
-            notes.retain(|note| !note.ends_with(NO_ADMINISTRATOR));
-            if has_new_token || notes.len() < before {
+            if has_new_token {
                 notes.push(format!(
                     "administrators must pass --admin-token @{path}.admin-token"
                 ));

@@ -25,6 +25,7 @@ use crate::driver::budget::Budget;
 use crate::internal::plain_peers;
 use crate::net::stream::Stream;
 use crate::peer::wire::frames::Socket;
+use crate::peer::wire::handshake::Proofs;
 use crate::peer::wire::handshake::{
     HANDSHAKE_BYTES, Handshake, Hello, read_handshake, send_handshake,
 };
@@ -109,6 +110,7 @@ fn largest_hello() -> Hello {
         has_served: false,
         supports: u32::MAX,
         joins: false,
+        needs_init: false,
         report: Some(Report::Data {
             position,
             lacks_log: false,
@@ -125,6 +127,7 @@ fn largest_hello() -> Hello {
         serves: false,
         yielded_to: Some(uid),
         limits_memory: true,
+        refuses_strangers: false,
         supersedes: vec![uid; 50],
         awaited: ids().collect(),
         import: Some(Import {
@@ -140,7 +143,10 @@ fn largest_hello() -> Hello {
         lane: LaneKind::Control,
         has_new_clients: true,
         budget: Budget::new(Some(u64::MAX)),
-        proof: Some("a".repeat(44)),
+        proofs: Proofs {
+            proof: Some("a".repeat(44)),
+            local_proof: Some("b".repeat(44)),
+        },
         greeting,
     }
 }
@@ -194,7 +200,9 @@ fn a_long_reply_to_a_handshake_is_refused() {
                 let socket = accept_async(listener.accept().await.unwrap().0).await;
                 let mut stream = socket.unwrap().into_inner();
                 stream.read_u8().await.unwrap();
-                let hello = one.hello(NodeId(2), "", LaneKind::Control, None).await;
+                let hello = one
+                    .hello(NodeId(2), "", LaneKind::Control, Default::default())
+                    .await;
                 let mut text = serde_json::to_vec(&Handshake::Hello(hello)).unwrap();
                 text.resize(length, b' ');
                 let head = [&[0x81, 0x7f], &(length as u64).to_be_bytes()[..]].concat();

@@ -9,10 +9,11 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use super::handshake::{Hello, VERSION};
+use super::handshake::{Hello, Proofs, VERSION};
 use crate::net::stream::{Binding, Proof};
+use crate::net::transport::Endpoint;
 use crate::peer::Peers;
-use crate::security::Secret;
+use crate::security::{Secret, Security};
 use otterkeeper_node::lifecycle::Lifecycle;
 
 /// The header in which the accepting end sends its nonce.
@@ -77,6 +78,15 @@ impl Channel {
         BASE64.encode(self.checksum(secret, end).finalize().into_bytes())
     }
 
+    /// Proves each secret that this server has. `end` is this server's.
+    pub(in crate::peer) fn prove(&self, security: &Security, end: End) -> Proofs {
+        let prove = |secret: &Secret| self.proof(secret, end);
+        Proofs {
+            proof: security.secrets.read().member_secret.as_ref().map(prove),
+            local_proof: security.local_token.as_ref().map(prove),
+        }
+    }
+
     /// Whether the other end has proved the secret.
     fn is_proved(&self, secret: &Secret, end: End, proof: &str) -> bool {
         let proof = BASE64.decode(proof).unwrap_or_default();
@@ -85,22 +95,15 @@ impl Channel {
 }
 
 impl Peers {
-    /// Proves the secret, if there is one. `end` is this server's.
-    pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> Option<String> {
-        let endpoint = &self.0.endpoint;
-        let secret = endpoint.security().member_secret.as_ref();
-        secret.map(|secret| channel.proof(secret, end))
-    }
-
     /// Checks that the server that sent `hello` has a member's credentials. `end` is that server's
     /// end.
     pub(in crate::peer) fn recognise(
         &self,
+        endpoint: &Endpoint,
         hello: &Hello,
         channel: &Channel,
         end: End,
     ) -> Result<(), String> {
-        let endpoint = &self.0.endpoint;
         let security = endpoint.security();
         let refuse = |message: &str| Err(message.to_owned());
         if hello.version != VERSION {
@@ -114,12 +117,22 @@ impl Peers {
             return refuse("the server is stopping");
         }
         self.lifecycle().look(Lifecycle::check_takes_peers)?;
-        let mut secrets = security
-            .member_secret
-            .iter()
-            .chain(&security.other_member_secrets);
+        // A proxy lets strangers dial this server, but does not change whom it dials.
+        if end == End::Dials && self.lifecycle().look(|own, _| own.demands_local_token()) {
+            let both = security
+                .local_token
+                .as_ref()
+                .zip(hello.proofs.local_proof.as_ref());
+            if !both.is_some_and(|(token, proof)| channel.is_proved(token, end, proof)) {
+                return refuse(
+                    "it lacks this user's local token: give all servers the same --member-secret",
+                );
+            }
+        }
+        let own = security.secrets.read();
+        let mut secrets = own.member_secret.iter().chain(&own.other_member_secrets);
         let mut lacks_secret = false;
-        match (&security.member_secret, &hello.proof) {
+        match (&own.member_secret, &hello.proofs.proof) {
             (None, _) => {}
             (Some(_), None) if security.allows_plain_members => lacks_secret = true,
             (Some(_), None) => return refuse("it was started without --member-secret"),

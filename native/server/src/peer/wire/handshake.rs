@@ -50,11 +50,19 @@ pub(in crate::peer) struct Hello {
     /// The sender's memory budget, as configured.
     #[serde(skip_serializing_if = "Budget::is_off")]
     pub(in crate::peer) budget: Budget,
-    /// A checksum that proves the members' secret, if the sender has one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(in crate::peer) proof: Option<String>,
+    #[serde(flatten)]
+    pub(in crate::peer) proofs: Proofs,
     #[serde(flatten)]
     pub(in crate::peer) greeting: Greeting,
+}
+
+/// The checksums that prove the members' secret and the local token, if the sender has them.
+#[derive(Clone, Default, Serialize)]
+pub(in crate::peer) struct Proofs {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(in crate::peer) proof: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(in crate::peer) local_proof: Option<String>,
 }
 
 impl Deref for Hello {
@@ -78,6 +86,7 @@ struct Head {
     proof: Option<String>,
     /// If its secret has whitespace around it, 0.2.0 proves the trimmed secret here instead.
     trimmed_proof: Option<String>,
+    local_proof: Option<String>,
 }
 
 impl Head {
@@ -87,7 +96,10 @@ impl Head {
             lane: self.lane,
             has_new_clients: self.has_new_clients,
             budget: self.budget,
-            proof: self.trimmed_proof.or(self.proof),
+            proofs: Proofs {
+                proof: self.trimmed_proof.or(self.proof),
+                local_proof: self.local_proof,
+            },
             greeting,
         }
     }

@@ -165,9 +165,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "enforce-auth",
         placeholder: "SCHEME",
         default: Preset::Off,
-        purpose: "Serve only clients that have authenticated with one of these schemes: digest, \
-                  sasl, x509 or ip.",
-        caution: "Others are disconnected when they send a request.",
+        purpose: "Serve only administrators, and clients that have authenticated with one of these \
+                  schemes: digest, sasl, x509 or ip.",
+        caution: "`digest` and `ip` admit anyone, because every name and password is an identity.",
         value: Value::List(|server, scheme| {
             if !["digest", "sasl", "x509", "ip"].contains(&scheme) {
                 return Err(format!("{scheme} is not digest, sasl, x509 or ip"));
@@ -178,10 +178,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     },
 ];
 
-fn add_user(server: &mut Setup, user: &str) -> Result<(), String> {
+fn add_user(server: &Setup, user: &str) -> Result<(), String> {
     match user.split_once(':') {
         Some((name, password)) if !name.is_empty() && !name.contains(['"', '\\']) => {
-            server.users.insert(name.to_owned(), password.to_owned());
+            let users = &mut server.security.secrets.write().users;
+            users.insert(name.to_owned(), password.to_owned());
             Ok(())
         }
         // Without the value, which may contain a password.

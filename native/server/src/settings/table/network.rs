@@ -284,7 +284,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     },
 ];
 
-fn parse_peer(text: &str) -> Option<(NodeId, String)> {
+pub(in crate::settings) fn parse_peer(text: &str) -> Option<(NodeId, String)> {
     let (id, url) = text.split_once('=')?;
     let id = NodeId::of_server(id.trim().parse().ok()?);
     id.is_valid().then_some((id, host_port_of(url.trim())?))

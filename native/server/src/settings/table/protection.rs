@@ -111,9 +111,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "@FILE",
         default: Preset::Off,
         purpose: "Secret that all members share to authenticate each other, or `@FILE`.",
-        caution: "Without this or --member-ca, anyone who can reach --listen can impersonate a \
-                  member and modify any data.",
-        value: Value::Secret(|server, secret| server.security.member_secret = Some(secret)),
+        caution: "Without this or --member-ca, a new cluster must be on loopback, and run by one \
+                  user.",
+        value: Value::Secret(|server, secret| {
+            server.security.secrets.write().member_secret = Some(secret)
+        }),
     },
     Setting {
         name: "accept-member-secret",
@@ -122,7 +124,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "File with another secret to accept, while --member-secret is being changed.",
         caution: "It works until you remove it here.",
         value: Value::List(|server, file| {
-            server.security.other_member_secrets.push(secret_in(file)?);
+            server
+                .security
+                .secrets
+                .write()
+                .other_member_secrets
+                .push(secret_in(file)?);
             Ok(())
         }),
     },
@@ -169,9 +176,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "Token that administrators must present, or `@FILE`. Client commands have the \
                   same flag and variable.",
-        caution: "Without this, --admin-cert or --admin-listen, anyone on a member's machine can \
-                  remove members.",
-        value: Value::Secret(|server, secret| server.security.admin_token = Some(secret)),
+        caution: "Without this or --admin-cert, a server on loopback accepts its user's local \
+                  token, and any other refuses administration.",
+        value: Value::Secret(|server, secret| {
+            server.security.secrets.write().admin_token = Some(secret)
+        }),
     },
     Setting {
         name: "accept-admin-token",
@@ -182,7 +191,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         value: Value::List(|server, file| {
             let secret = secret_in(file)?;
             secret.token()?;
-            server.security.other_admin_tokens.push(secret);
+            server
+                .security
+                .secrets
+                .write()
+                .other_admin_tokens
+                .push(secret);
             Ok(())
         }),
     },
@@ -206,8 +220,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "Address of a second HTTP port, the only one that then accepts administration. \
                   Set it on all members.",
-        caution: "Without --admin-token or --admin-cert, anyone who can reach this port is an \
-                  administrator.",
+        caution: "Administrators still need their token or certificate there.",
         value: Value::Address(|server, address| server.security.admin_listen = Some(address)),
     },
     Setting {

@@ -34,7 +34,6 @@ pub use self::draft::Surroundings;
 pub(crate) use self::quorum::QuorumTls;
 pub(crate) use self::running::Running;
 use self::server_line::ServerLine;
-pub(crate) use self::steps::access::NO_ADMINISTRATOR;
 use self::steps::members::{self, Ensemble};
 use self::steps::{access, admin_server, limits, monitoring, ports, tls};
 use super::properties;

@@ -11,6 +11,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use otterkeeper_api::dev::NodeState;
 use otterkeeper_server::api::http::Refusal;
+use otterkeeper_server::storage::identity::RandomId;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
@@ -29,6 +30,7 @@ pub(super) struct Processes {
     allowed_origins: Vec<String>,
     /// The proxy through which each node reaches the others.
     proxies: Vec<SocketAddr>,
+    member_secret: String,
 }
 
 impl Processes {
@@ -51,6 +53,7 @@ impl Processes {
             data: data.to_owned(),
             allowed_origins: allowed_origins.to_vec(),
             proxies,
+            member_secret: RandomId::draw()?.to_string(),
         })
     }
 
@@ -89,6 +92,7 @@ impl Processes {
         }
         // All members are started together, so there is no other cluster to listen for.
         command.env("OTTERKEEPER_DISCOVERY_MS", "0");
+        command.env("OTTERKEEPER_MEMBER_SECRET", &self.member_secret);
         command.args(["--peer-proxy", &self.proxies[id - 1].to_string()]);
         for peer in &cluster.nodes {
             let peer = format!("{}=ws://{}", peer.status.id, peer.address());

@@ -1,14 +1,15 @@
 //! Passes HTTP requests and WebSockets on to a running node. All headers go along unchanged, so the
-//! node's own checks of `Host` and `Origin` still apply.
+//! node's own checks of `Host` and `Origin` still apply. Administration also gets the local token.
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::StatusCode;
+use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hyper::upgrade::{self, OnUpgrade};
 use hyper_util::rt::TokioIo;
 use otterkeeper_server::api::http::Refusal;
 use otterkeeper_server::net::http_client::send;
+use otterkeeper_server::security::local_token;
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpStream;
 
@@ -16,6 +17,12 @@ use super::state::{Shared, until};
 
 pub(super) async fn relay(shared: &Shared, mut request: Request) -> Result<Response, Refusal> {
     let (id, stream) = connect(shared).await?;
+    let server = stream.peer_addr().ok();
+    if let Some(token) = server.and_then(|at| local_token::authorization(at, request.uri().path()))
+        && let Ok(token) = token.try_into()
+    {
+        request.headers_mut().append(header::AUTHORIZATION, token);
+    }
     let near = upgrade::on(&mut request);
     let mut response = tokio::select! {
         response = send(stream, request) => response.map_err(|error| {

@@ -95,3 +95,26 @@ fn no_ttl_runs_out_during_the_wait() {
     assert_eq!(state_after(5_000), (false, true));
     assert_eq!(state_after(4_000), (false, false));
 }
+
+#[test]
+fn an_operator_ends_the_wait_for_good() {
+    let mut alone = restored(60_000_000);
+    alone.pass(2_000);
+    let left = alone
+        .node()
+        .view()
+        .lock_wait_end()
+        .unwrap()
+        .since(alone.now);
+    assert!((79_998..80_000).contains(&(left.as_ms() / 1_000)));
+    alone.step(vec![NodeInput::EndSession {
+        tag: 0,
+        session: LOCK_WAIT_SESSION,
+        at_once: true,
+    }]);
+    alone.pass(100);
+    assert_eq!(alone.node().view().lock_wait_end(), None);
+    alone.restart(0);
+    alone.pass(1_000);
+    alone.open();
+}

@@ -237,6 +237,11 @@ impl World {
                     _ => mirror(),
                 },
             ),
+            Some(Remedy::Init) if self.is_new => {
+                let now = self.now;
+                self.with_lifecycle(id, |lifecycle, _| lifecycle.init(now));
+                self.carry_out(id);
+            }
             Some(Remedy::MoveAside) if !is_main || phase == Phase::Removed => self.wipe(id),
             Some(remedy @ (Remedy::Add | Remedy::Replace(_))) if is_up => {
                 self.add(id, remedy);

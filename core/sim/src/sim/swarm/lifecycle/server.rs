@@ -6,8 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use otterkeeper_node::lifecycle::{
-    ClusterMemory, Demands, Greeting, Input, Intent, Lifecycle, Logins, Output, PeerTrust, Process,
-    Record, Settings, Status, Uid,
+    Demands, Greeting, Input, Intent, Lifecycle, Logins, Output, PeerTrust, Process, Record,
+    Settings, Status, Uid,
 };
 
 use super::probes::Probe;
@@ -34,7 +34,7 @@ pub(super) struct Server {
     pub(super) command: Intent,
     pub(super) listed: Vec<NodeId>,
     pub(super) cluster_id: Option<Uid>,
-    pub(super) memory: Option<ClusterMemory>,
+    pub(super) needs_init: bool,
     pub(super) logins: Logins,
     pub(super) peer_trust: PeerTrust,
     pub(super) demands: Demands,
@@ -73,7 +73,7 @@ impl Server {
             command: Intent::Serve,
             listed: Vec::new(),
             cluster_id: None,
-            memory: None,
+            needs_init: false,
             logins: Logins::default(),
             peer_trust: PeerTrust::Open,
             demands: Demands::default(),
@@ -138,7 +138,7 @@ impl World {
             joins: !server.listed.contains(&id),
             is_learner: self.wanted.get(&id) == Some(&MemberRole::Learner),
             cluster_id: server.cluster_id,
-            memory: server.memory.clone(),
+            needs_init: server.needs_init,
             logins: server.logins,
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),

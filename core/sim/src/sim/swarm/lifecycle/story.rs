@@ -36,7 +36,8 @@ impl World {
             0 => self.swap(founders),
             1 => self.import(founders)?,
             2..5 => self.mirror(founders)?,
-            _ => self.name("founded"),
+            5 => self.name("founded"),
+            _ => self.init()?,
         }
         self.settle()?;
         for _ in 0..EPISODES {
@@ -87,6 +88,22 @@ impl World {
     fn name(&mut self, episode: &str) {
         self.outcome.plan += &format!(", {episode}");
         self.outcome.log.push(format!("--- {episode}"));
+    }
+
+    fn init(&mut self) -> Flow {
+        self.name("initialised");
+        self.servers
+            .iter_mut()
+            .for_each(|server| server.needs_init = true);
+        self.is_new = true;
+        self.work_until(|world| {
+            world
+                .servers
+                .iter()
+                .any(|server| server.cluster().is_some())
+        })?;
+        self.is_new = false;
+        Ok(())
     }
 
     fn risk_chaos(&mut self) {

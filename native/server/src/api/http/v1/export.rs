@@ -10,13 +10,11 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::znodes::ExportQuery;
 use otterkeeper_node::request::Error;
-use otterkeeper_node::service::acl::SUPER;
 use tokio::task::spawn_blocking;
 
 use super::backup::catch_up;
 use super::streaming_body::Slot;
 use crate::api::http::arrival::Arrival;
-use crate::api::http::guard::has_token;
 use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node, running};
@@ -30,11 +28,7 @@ pub(in crate::api::http) async fn export(
 ) -> Result<Response, Refusal> {
     check_path(&path)?;
     let slot = Slot::take_for_export()?;
-    let mut caller = Caller::new(&site, &arrival, &headers)?;
-    // With the token, a backup would show the same data.
-    if arrival.takes_token(&site.security) && has_token(&site.security, &headers) {
-        caller.grant(SUPER);
-    }
+    let caller = Caller::new(&site, &arrival, &headers)?;
     let reader = caller.clone();
     on_node(&site, async move |_, node| {
         // A mirror has no sessions, and is only as fresh as its feed.

@@ -6,6 +6,7 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use indicatif::HumanBytes;
 use otterkeeper_api::members::{self as api, NextLeader};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
@@ -18,6 +19,7 @@ use crate::api::http::arrival::Arrival;
 use crate::api::http::input::from_json;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node, running};
+use crate::peer::Peers;
 
 /// `GET /api/v1/leader` shows the leader.
 pub(in crate::api::http) async fn show(
@@ -89,7 +91,15 @@ pub(in crate::api::http) async fn raise_level(
     if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
         return Ok(elsewhere);
     }
-    on_node(&site, async move |_, node| {
+    on_node(&site, async move |site, node| {
+        if let Some((id, share)) = node.with_view(|view| site.peers.outgrown_default_budget(view)) {
+            return Err(Refusal::conflict(format!(
+                "the new level enforces the default memory budget, and the tree exceeds the {} that \
+                 member {id} allows: first give it more memory, or set --memory-bytes, to 0 for no \
+                 limit",
+                HumanBytes(share)
+            )));
+        }
         node.raise_level(FEATURE_LEVEL)
             .await
             .map_err(Refusal::conflict)
@@ -102,31 +112,39 @@ pub(in crate::api::http) async fn raise_level(
 async fn elsewhere(
     site: &SiteHandle,
     arrival: &Arrival,
-    route: &str,
+    route: &'static str,
 ) -> Result<Option<Response>, Refusal> {
-    let is_for_administrators = arrival.is_for_administrators;
-    let address = site.get(move |site| {
+    let arrival = arrival.clone();
+    site.get(move |site| {
         let elsewhere = running(site)?.with_view(|view| {
             let leader = leader(&view)?;
             Ok((leader.id != view.id()).then(|| (leader.id, leader.address.clone())))
         });
-        let Some((id, address)) = elsewhere? else {
-            return Ok(None);
-        };
-        let admin = site.peers.admin_addresses().into_iter();
-        let mut admin = admin.filter(|_| is_for_administrators);
-        let admin = admin.find(|(known, _)| *known == id);
-        Ok(Some(admin.map_or(address, |(_, admin)| admin)))
-    });
+        Ok(elsewhere?.map(|leader| redirect(&site.peers, &arrival, leader, route)))
+    })
+    .await?
+}
+
+/// Redirects to a member at this address, or to its port for administrators if the request came on
+/// this server's.
+pub(super) fn redirect(
+    peers: &Peers,
+    arrival: &Arrival,
+    (id, address): (NodeId, String),
+    route: &str,
+) -> Response {
+    let mut admin = peers.admin_addresses().into_iter();
+    let admin = admin.find(|(known, _)| arrival.is_for_administrators && *known == id);
+    let address = admin.map_or(address, |(_, admin)| admin);
     let scheme = match arrival.proof.binding {
         None => "http",
         Some(_) => "https",
     };
-    Ok(address.await??.map(|address| {
-        let location = format!("{scheme}://{address}/api/v1/{route}");
-        let location = [(header::LOCATION, location)];
-        (StatusCode::TEMPORARY_REDIRECT, location).into_response()
-    }))
+    let location = [(
+        header::LOCATION,
+        format!("{scheme}://{address}/api/v1/{route}"),
+    )];
+    (StatusCode::TEMPORARY_REDIRECT, location).into_response()
 }
 
 /// Passes a request of an operator to the node.

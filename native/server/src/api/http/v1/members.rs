@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use axum::Json;
-use axum::extract::{Extension, Path, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
@@ -20,8 +20,6 @@ use otterkeeper_node::request::Error;
 use tokio::time::{Instant, sleep};
 
 use crate::api::cluster_report::member_role_name;
-use crate::api::http::arrival::Arrival;
-use crate::api::http::guard::{Clearance, may_see_everything};
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, running, while_caller_waits};
@@ -133,8 +131,6 @@ pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Me
 pub(in crate::api::http) async fn put(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
-    Extension(arrival): Extension<Arrival>,
-    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<api::Member>, Refusal> {
     let NewMember {
@@ -147,10 +143,9 @@ pub(in crate::api::http) async fn put(
     } else {
         MemberRole::Voter
     };
-    let clearance = may_see_everything(&state.0, &arrival, &headers).await;
     while_caller_waits(&state.0, async move |site, node| {
         let id = NodeId::of_server(id);
-        let (member, share) = new_member(&site, &node, (id, &url), role, clearance).await?;
+        let (member, share) = new_member(&site, &node, (id, &url), role).await?;
         set_member(&site, &node, member, share, force).await
     })
     .await?;
@@ -176,12 +171,9 @@ pub(in crate::api::http) async fn promote(
 pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
-    Extension(arrival): Extension<Arrival>,
-    headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
-    let clearance = may_see_everything(&state.0, &arrival, &headers).await;
     while_caller_waits(&state.0, move |site, node| {
-        replace_member(site, node, NodeId::of_server(id), clearance)
+        replace_member(site, node, NodeId::of_server(id))
     })
     .await?;
     show(state, Path(id)).await
@@ -246,46 +238,15 @@ async fn set_member(
     changed.map_err(Refusal::of_change)
 }
 
-async fn replace_member(
-    site: Rc<Site>,
-    node: NodeHandle,
-    id: NodeId,
-    clearance: Result<Clearance, Refusal>,
-) -> Result<(), Refusal> {
+async fn replace_member(site: Rc<Site>, node: NodeHandle, id: NodeId) -> Result<(), Refusal> {
     let old = node.with_view(|view| view.machine().members().wanted().member(id).cloned());
     let old = old.ok_or_else(|| Refusal::no_member(id))?;
     let new = membership::successor_of(&site.peers, &old).await;
     let new = new.map_err(Refusal::conflict)?;
-    if new.address != old.address {
-        may_hand_out_data(&site, id, &new.address, clearance)?;
-    }
     let (joining, leaving) = (vec![new], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &node, id, request, false).await;
     changed.map_err(Refusal::of_change)
-}
-
-/// A new member gets all data, so the caller needs the clearance for a backup unless this server's
-/// settings list it.
-fn may_hand_out_data(
-    site: &Site,
-    id: NodeId,
-    address: &str,
-    clearance: Result<Clearance, Refusal>,
-) -> Result<(), Refusal> {
-    let is_listed = site
-        .peers
-        .lifecycle()
-        .look(|lifecycle, _| lifecycle.lists(id, address));
-    if is_listed || clearance.is_ok() {
-        return Ok(());
-    }
-    let why = format!(
-        "server {id} at {address} would get protected data, and is not in the leader's --peer \
-         list: give all servers an --admin-token and pass it, or add that server to their lists, \
-         and restart them"
-    );
-    Err(Refusal::forbidden(why).admins_only())
 }
 
 async fn remove_member(
@@ -403,7 +364,6 @@ async fn new_member(
     node: &NodeHandle,
     (id, url): (NodeId, &str),
     role: MemberRole,
-    clearance: Result<Clearance, Refusal>,
 ) -> Result<(Member, Option<u64>), Refusal> {
     if !id.is_valid() {
         let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
@@ -426,7 +386,6 @@ async fn new_member(
             None => Ok(()),
         }
     })?;
-    may_hand_out_data(site, id, &address, clearance)?;
     let lifecycle = site.peers.lifecycle();
     lifecycle
         .look(Lifecycle::check_takes_peers)

@@ -9,7 +9,7 @@
 
 use std::path::PathBuf;
 
-use axum::extract::{Extension, State};
+use axum::extract::State;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
@@ -25,7 +25,6 @@ use tokio::task::spawn_blocking;
 
 use super::streaming_body::{Gone, Outflow, Slot};
 use crate::api::cluster_report::{self, Part};
-use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Params, flag};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node, running};
@@ -57,7 +56,6 @@ struct Log {
 }
 
 pub(in crate::api::http) async fn flight(
-    Extension(clearance): Extension<Clearance>,
     State(site): State<SiteHandle>,
     Params(FlightQuery { data, member }): Params<FlightQuery>,
     headers: HeaderMap,
@@ -78,9 +76,6 @@ pub(in crate::api::http) async fn flight(
             may_read(&headers, &site.host_names)?;
             let node = running(site)?;
             node.with_view(|view| {
-                if data {
-                    clearance.covers(view.machine())?;
-                }
                 let recording = node.flight().pieces(view).ok_or_else(nothing)?;
                 Ok((recording, data.then(|| Log::of(view))))
             })

@@ -22,10 +22,12 @@ use super::members;
 use crate::api::cluster_report::{lifecycle, role_name, state_without_node, stream_name};
 use crate::api::http::arrival::Arrival;
 use crate::api::http::config_acl;
-use crate::api::http::guard::{has_token, is_administrator, may_see_paths, permit};
+use crate::api::http::guard::{is_administrator, may_see_paths, permit};
+use crate::api::http::input::has_token;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, check_loaded, running, stopping};
 use crate::api::memory;
+use crate::api::warnings::explain_outage;
 use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
@@ -117,8 +119,8 @@ fn outage(node: &NodeHandle) -> Option<String> {
     if crate::storage::wal::waits_for_room() {
         return Some("the disk is full".to_owned());
     }
-    node.with_view(|view| view.outage())
-        .map(|why| why.to_string())
+    let now = node.now();
+    node.with_view(|view| Some(explain_outage(view.outage()?, view, now)))
         .or_else(crate::telemetry::certificate_expiry::outage)
 }
 

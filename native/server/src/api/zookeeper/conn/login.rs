@@ -64,7 +64,8 @@ impl Connection {
     }
 
     fn digest_step(&mut self, id: ConnId, xid: i32, mut conversation: Conversation, token: &[u8]) {
-        match conversation.take(token, nonce, &self.server.users) {
+        let step = conversation.take(token, nonce, &self.security.secrets.read().users);
+        match step {
             Ok(Step::Challenge(token)) => self.go_on(id, xid, Some(token.as_bytes())),
             Ok(Step::Done { token, user }) => self.log_in(id, xid, user, Some(token.as_bytes())),
             Err(Failed) => self.fail(id, xid, "its DIGEST-MD5 response matches no --sasl-user"),

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::lifecycle::{ClusterMemory, Intent, Phase};
+use otterkeeper_node::lifecycle::{Intent, Phase};
 
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -64,10 +64,7 @@ impl World {
         self.name("no volumes");
         let main = self.main;
         for id in self.voters() {
-            self.server_mut(id).memory = Some(ClusterMemory {
-                place: "settings.cluster".into(),
-                was_alone: false,
-            });
+            self.server_mut(id).needs_init = true;
             self.start(id, Intent::Serve);
         }
         self.pass(Span::from_ms(4_000))?;

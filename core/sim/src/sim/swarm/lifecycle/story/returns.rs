@@ -109,7 +109,7 @@ impl World {
                 self.wipe(id);
             }
             let server = self.server_mut(id);
-            (server.cluster_id, server.memory) = (None, None);
+            (server.cluster_id, server.needs_init) = (None, false);
         }
         // A handshake that is still in flight would rightly keep the new cluster from forming, and
         // the distant learner's link is too slow for a voter.

@@ -53,16 +53,19 @@ impl World {
     /// A server without the members' token waits to be added, until it gets that too.
     pub(super) fn offer_weaker_server(&mut self) -> Flow {
         self.name("a weaker server");
-        self.roll(|server| server.demands.admin_credentials = true)?;
+        let demand_token = |server: &mut Server| {
+            server.demands.restrictions = [("admin-token".into(), "set".into())].into();
+        };
+        self.roll(demand_token)?;
         let id = self.want(MemberRole::Voter).ok_or(Over)?;
-        self.server_mut(id).demands.admin_credentials = false;
+        self.server_mut(id).demands.restrictions.clear();
         self.work_for(Span::from_ms(6_000))?;
         if self.server(id).cluster().is_some() {
             let text = format!("server {id} has joined without the members' token");
             self.breach(Property::Permissions, text);
         }
         self.kill(id);
-        self.server_mut(id).demands.admin_credentials = true;
+        demand_token(self.server_mut(id));
         Ok(())
     }
 }

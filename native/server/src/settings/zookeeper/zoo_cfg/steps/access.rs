@@ -1,14 +1,8 @@
 //! Who must authenticate, and who has special rights.
 
 use super::ports::reaches_as_far_as_listen;
-use crate::security::is_loopback;
-use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::draft::Draft;
 use crate::settings::zookeeper::zoo_cfg::{jaas, kerberos};
-use crate::storage::identity::RandomId;
-
-/// The end of the note that comes with a random `admin-token`.
-pub(crate) const NO_ADMINISTRATOR: &str =
-    "protects the member port, so administration is disabled until you set --admin-token";
 
 pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
     jaas::translate(draft);
@@ -32,7 +26,6 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, is_d
                 "is not supported between members: set --member-secret or --member-ca instead";
             draft.refuse(&sasl, why);
         }
-        guard_administration(draft, &sasl);
         let needs_certificate = draft.value("tls-client-auth").as_deref() == Some("need");
         let is_confined = draft.value("local-clients-only").as_deref() == Some("true");
         if !reaches_as_far_as_listen(draft)
@@ -118,26 +111,5 @@ fn enforce_schemes(draft: &mut Draft) {
         let why = "SASL is enabled, but no users are configured: specify the JAAS file in \
          SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
         draft.notes.push(why.into());
-    }
-}
-
-/// With `cause`, ZooKeeper restricts access to the port between its servers. Here that port also
-/// accepts administration.
-pub(in crate::settings::zookeeper::zoo_cfg) fn guard_administration(
-    draft: &mut Draft,
-    cause: &Entry,
-) {
-    let guards = ["admin-token", "admin-cert", "admin-listen"];
-    let is_guarded = guards.iter().any(|guard| draft.is_set(guard));
-    let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));
-    if is_guarded || is_local {
-        return;
-    }
-    match RandomId::draw() {
-        Ok(unknown) => {
-            draft.set("admin-token", unknown);
-            draft.note(cause, NO_ADMINISTRATOR);
-        }
-        Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),
     }
 }

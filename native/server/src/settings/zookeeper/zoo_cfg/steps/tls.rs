@@ -1,6 +1,5 @@
 //! TLS for clients and between members, which ZooKeeper configures separately.
 
-use super::access::guard_administration;
 use super::ports::Clients;
 use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 
@@ -42,7 +41,6 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
         Some(cause) => {
             for_members = take_store(draft, cause, "ssl.quorum.keyStore", "tls-cert");
             trust_members(draft, cause);
-            guard_administration(draft, cause);
         }
         None => draft.drop_unused("TLS between servers is off", is_of_members),
     }
