@@ -91,6 +91,7 @@ fn another_users_server_does_not_become_a_peer() {
 #[test]
 fn a_server_on_the_network_without_a_token_serves_but_has_no_administrator() {
     let mut cluster = Cluster::prepare(1, &[]);
+    cluster.set_addresses(&[]);
     run_exposed(&mut cluster, 0, &[]);
     run(&cluster, 0, "create /served");
     assert!(refusal(&cluster, "backup -").contains("--admin-token"));
@@ -147,6 +148,7 @@ fn a_cluster_on_the_network_needs_a_secret_and_gets_one_without_downtime() {
 #[test]
 fn a_single_server_on_the_network_has_no_peers() {
     let mut cluster = Cluster::prepare(1, &["--admin-token=otter"]);
+    cluster.set_addresses(&[]);
     run_exposed(&mut cluster, 0, &[]);
     cluster.wait(0);
     let number = cluster.join();
@@ -323,12 +325,14 @@ fn a_mistyped_data_path_founds_no_cluster() {
     cluster.kill(0);
     let data = cluster.data(0);
     cluster.member_mut(0).data = data.with_file_name("mistyped");
+    let old = cluster.log(0).len();
     cluster.run(0);
     wait_for_state(&cluster, 0, "forming");
     let (code, unready) = http(&cluster.servers(), "GET", "/readyz").unwrap();
     assert_eq!(code, 503);
-    cluster.wait_for_log(0, "cluster init");
-    for advice in [unready, doctor(&cluster, 0), cluster.log(0)] {
+    let new_lines = || cluster.log(0).split_off(old);
+    let log = wait_until("it logs why", new_lines, |log| log.contains("cluster init"));
+    for advice in [unready, doctor(&cluster, 0), log] {
         let at = |words| advice.find(words).unwrap_or_else(|| panic!("{advice}"));
         assert!(
             at("mistyped") < at("otterkeeper restore")

@@ -21,7 +21,10 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         format!("{first}:{}", ports[2]),
         format!("localhost:{}", ports[3]),
     ];
-    let mut cluster = Cluster::prepare(2, &["--member-secret=between-two-members"]);
+    let mut cluster = Cluster::prepare(
+        2,
+        &["--member-secret=between-two-members", "--admin-token=otter"],
+    );
     cluster.set_addresses(&http);
     for (at, host) in [first, all].into_iter().enumerate() {
         let member = cluster.member_mut(at);
@@ -29,6 +32,15 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         member.zk = format!("{host}:{}", ports[at + 2]);
         cluster.run_with(at, |command| command.args(["--zk-advertise", &zk[at]]));
     }
+    let init = otterkeeper(&[
+        "cluster",
+        "init",
+        "--wait=1m",
+        "--admin-token=otter",
+        "--server",
+        &http[0],
+    ]);
+    assert!(init.status.success(), "{init:?}");
     for address in &zk {
         wait_until(
             &format!("{address} serves"),

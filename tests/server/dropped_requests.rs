@@ -40,6 +40,7 @@ fn signal_during(
     let mut command = Command::new(binary());
     command.arg("cluster").args(words.split(' '));
     command.args(["--server", &relay.address]);
+    command.env("OTTERKEEPER_ADMIN_TOKEN", cluster.local_token(leader));
     (Process::logged(words, &mut command), relay)
 }
 

@@ -6,6 +6,7 @@ use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions, plan_seed, simulate_seed};
 use otterkeeper_core::sim::{Sim, digest_of_seed};
+use otterkeeper_node::node::NodeInput;
 use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
 use otterkeeper_node::trace::{Divergence, TraceStep, replay_calls};
 
@@ -62,8 +63,9 @@ fn a_trace_replays_to_equal_digests() {
     }
 
     // A changed trace is noticed.
+    let is_message = |input: &NodeInput| matches!(input, NodeInput::Peer { .. });
     let dropped = read.steps.iter().position(
-        |step| matches!(step, TraceStep::Call { node: NodeId(1), inputs, .. } if !inputs.is_empty()),
+        |step| matches!(step, TraceStep::Call { node: NodeId(1), inputs, .. } if inputs.iter().any(is_message)),
     );
     read.steps.remove(dropped.expect("node 1 was called"));
     assert!(matches!(

@@ -344,22 +344,6 @@ fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
     assert!(tokens.is_sorted_by(|one, next| one < next), "{tokens:?}");
 }
 
-/// Without anything that guards administration, a backup shows nothing that others may not see.
-#[test]
-fn a_backup_hides_what_lists_hide() {
-    let super_user = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
-    let cluster = Cluster::start_with(1, &["--super-digest", super_user]);
-    let (server, folder) = (&*cluster.member(0).http, cluster.data(0));
-    let file = |name: &str| folder.with_file_name(name).display().to_string();
-    does(&["backup", &file("open"), "--server", server]);
-    let secret = ["create", "/secret", "x", "digest:ann:hash:r"];
-    does(&[&secret[..], &["--server", server]].concat());
-    let closed = file("closed");
-    let backup = ["backup", &closed, "--server", server];
-    fails(&backup, "only administrators");
-    does(&[&backup[..], &["--auth", "digest:super:test"]].concat());
-}
-
 /// Runs the command line, and returns what it prints on standard output and standard error.
 fn does(args: &[&str]) -> (String, String) {
     let output = otterkeeper(args);

@@ -9,7 +9,8 @@ use std::process::{Command, Stdio};
 
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Process, Signal, binary, free_ports, http, skip_unless_linux, temp_folder, wait_until, word,
+    Process, Signal, binary, free_ports, http, skip_unless_linux, temp_folder, wait_for_success,
+    wait_until, word,
 };
 use tempfile::TempDir;
 
@@ -319,6 +320,17 @@ fn saved_settings_replace_zoo_cfg() {
             .status
             .success()
     );
+    // ZooKeeper has left no data, and a server with a settings file founds no cluster by itself.
+    let settings: toml::Table = fs::read_to_string(&saved).unwrap().parse().unwrap();
+    let [server, token] = ["listen", "admin-token"].map(|key| settings[key].as_str().unwrap());
+    wait_for_success(&[
+        "cluster",
+        "init",
+        "--server",
+        server,
+        "--admin-token",
+        token,
+    ]);
     machine.wait_until_serving();
     machine.check(
         &["status"],

@@ -61,7 +61,7 @@ impl Desk {
             skip("another program listens on port 8080 or 2181 of all addresses");
             return None;
         }
-        let commands = blocks("docs/deploy.md", "start").concat();
+        let commands = blocks("docs/deploy.md", "start").join("\n");
         assert!(commands.lines().count() <= 8, "{commands}");
         let output = desk.run(&commands);
         assert!(output.contains("tolerate losing 1 more"), "{output}");
@@ -145,12 +145,13 @@ fn a_cluster_is_set_up_and_gets_a_team() {
         "tar -cC cluster/keeper2 . | ssh root@keeper1 /usr/share/otterkeeper/bin/install-member",
         "already has a data directory",
     );
-    desk.run(&blocks("docs/security.md", "give-a-team-its-own-subtree").concat());
+    desk.run(&blocks("docs/security.md", "give-a-team-its-own-subtree").join("\n"));
     let team =
         "--tls-cert cluster/operator/payments.pem --tls-key cluster/operator/payments-key.pem";
     for command in [
         "get /payments/limit".to_owned(),
         "create /squatter".to_owned(),
+        "create /zookeeper/squatter".to_owned(),
         format!("create /other {team}"),
         format!("quota delete /payments {team}"),
     ] {
@@ -171,7 +172,7 @@ fn the_ca_is_replaced_and_a_machine_is_added_afterwards() {
         return;
     };
     desk.run("cp cluster/operator/authority.pem old.pem");
-    desk.run(&blocks("docs/security.md", "replacing-the-ca").concat());
+    desk.run(&blocks("docs/security.md", "replacing-the-ca").join("\n"));
     desk.refuses(
         &format!("{ENV}; otterkeeper cluster status --tls-ca old.pem"),
         "certificate",
@@ -193,11 +194,14 @@ fn a_certificate_that_the_members_would_reject_is_not_loaded() {
     desk.run(
         "otterkeeper certificate authority new; otterkeeper certificate issue new keeper2 keeper2",
     );
-    install("new");
+    desk.run("mkdir mixed; for end in .pem -key.pem; do cp cluster/keeper1/keeper1$end mixed/keeper2$end; done");
+    install("mixed");
     desk.refuses(
         &format!("{ENV}; otterkeeper doctor"),
-        "the new ones cannot be used",
+        "is no longer valid for",
     );
+    install("new");
+    desk.refuses(&format!("{ENV}; otterkeeper doctor"), "could not reconnect");
     desk.refuses(
         &format!("{ENV}; otterkeeper cluster may-stop 2"),
         "might not start",
@@ -243,6 +247,7 @@ fn prepare_keeps_keys_private_and_overwrites_nothing() {
         ("c.example:8080", "without a port"),
         ("../c", "expected a host name"),
         ("operator", "is taken"),
+        ("0.0.0.0", "no other machine"),
     ] {
         desk.refuses(
             &format!("otterkeeper cluster prepare cluster {machines}"),
@@ -250,5 +255,7 @@ fn prepare_keeps_keys_private_and_overwrites_nothing() {
         );
         desk.run("diff -r before cluster");
     }
-    desk.run("test ! -e cluster/a.example/authority-key.pem");
+    desk.run("test ! -e cluster/a.example/authority-key.pem; rm -r cluster/b.example");
+    let added = desk.run("otterkeeper cluster prepare cluster c.example");
+    assert!(added.contains("member 3"), "{added}");
 }

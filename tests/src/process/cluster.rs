@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use otterkeeper_rig::member::{Member, zk_addresses};
 use otterkeeper_rig::server::{leader, peer_flags, wait_for_leader};
+use otterkeeper_server::security::local_token;
 use tempfile::TempDir;
 
 use self::credentials::Credentials;
@@ -185,6 +186,16 @@ impl Cluster {
     #[must_use]
     pub fn data(&self, number: usize) -> PathBuf {
         self.members[number].data.clone()
+    }
+
+    /// The local token, which the command line does not send through a relay by itself.
+    #[must_use]
+    pub fn local_token(&self, number: usize) -> String {
+        let server = self.members[number].http.parse().expect("an IP address");
+        let header = local_token::authorization(server, "/api/v1/backup");
+        header
+            .expect("the member accepts it")
+            .replace("Bearer ", "")
     }
 
     /// Everything that a member has logged, across restarts.

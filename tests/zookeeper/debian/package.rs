@@ -56,7 +56,7 @@ fn the_manual_starts_a_prepared_member() {
         return;
     };
     machine.serves("zookeeper");
-    let commands = blocks_of("docs/deploy.md", "start").concat();
+    let commands = blocks_of("docs/deploy.md", "start").join("\n");
     let commands = commands.replace(" keeper2 keeper3", "");
     let own = commands
         .lines()

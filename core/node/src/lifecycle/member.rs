@@ -19,7 +19,6 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::config::SAFE_DEFAULTS_LEVEL;
 use crate::node::{NodeInput, View};
-use crate::service::machine::Machine;
 
 impl Lifecycle {
     pub(super) fn booted(&mut self) {
@@ -124,7 +123,8 @@ impl Lifecycle {
     #[must_use]
     pub fn stale_peer_list(&self, node: View<'_>) -> Option<String> {
         let others = self.settings.others().map(|(id, _)| *id);
-        advice_on_removed_peers(others, node.machine()).filter(|_| !self.is_removed(node))
+        advice_on_removed_peers(others, |id| node.machine().members().was_removed(id))
+            .filter(|_| !self.is_removed(node))
     }
 
     /// Whether the default memory budget refuses writes.
@@ -157,9 +157,9 @@ impl Lifecycle {
 /// What to do about the listed servers that were removed from a cluster, if there are any.
 pub fn advice_on_removed_peers(
     listed: impl Iterator<Item = NodeId>,
-    machine: &Machine,
+    was_removed: impl Fn(NodeId) -> bool,
 ) -> Option<String> {
-    let removed = Vec::from_iter(listed.filter(|id| machine.members().was_removed(*id)));
+    let removed = Vec::from_iter(listed.filter(|id| was_removed(*id)));
     (!removed.is_empty()).then(|| {
         format!(
             "the peer list has removed members ({}), and a restored or recovered cluster waits for \

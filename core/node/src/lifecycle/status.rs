@@ -211,14 +211,16 @@ impl Lifecycle {
         let (phase, settings, own) = (Phase::Waiting, &self.settings, self.settings.id);
         let all_disks_lost = "If all have, use `otterkeeper restore`, or start afresh: stop every \
             server, empty the data directories, and remove `cluster-id` and `join`";
+        let check_path = format!("check the path {} and its mount", settings.directory);
         let Some((peer, _)) = &self.met else {
             return match self.stray_data() {
                 Some(advice) if self.record.state == State::Empty => phase.until(advice, None),
                 _ => phase.until(
                     format!(
                         "waiting to be added to a cluster by `otterkeeper cluster add`, or by \
-                     `otterkeeper cluster replace {own}` after a lost disk. If a majority of the \
-                     members have lost their disks, see `otterkeeper recover`. {all_disks_lost}"
+                     `otterkeeper cluster replace {own}` after a lost disk. If this server has had \
+                     data, first {check_path}. If a majority of the members have lost their disks, \
+                     see `otterkeeper recover`. {all_disks_lost}"
                     ),
                     Remedy::Add,
                 ),
@@ -233,9 +235,9 @@ impl Lifecycle {
         }
         if peer.members.contains_key(&own) {
             return phase.until(format!(
-                "this server is empty and its cluster exists, so it waits for `otterkeeper cluster \
-                 replace {own}`. If a majority of the members have lost their disks, see \
-                 `otterkeeper recover`. {all_disks_lost}"), Remedy::Replace(own));
+                "this server is empty and its cluster exists, so {check_path}. After a lost disk, \
+                 it waits for `otterkeeper cluster replace {own}`. If a majority of the members \
+                 have lost their disks, see `otterkeeper recover`. {all_disks_lost}"), Remedy::Replace(own));
         }
         let command = add_command(own, &settings.address, settings.is_learner);
         let mut known = [&peer.admin, &peer.address]

@@ -10,6 +10,7 @@ use tokio::task::spawn_local;
 use tokio::time::timeout;
 
 use crate::net::transport::Reloaded;
+use crate::os::address::host_of;
 use crate::peer::Peers;
 use crate::security::Secrets;
 use crate::telemetry::certificate_expiry;
@@ -44,9 +45,18 @@ pub(super) fn renew_certificates(peers: &Peers) -> Rc<Notify> {
 async fn replace_certificates(peers: &Peers) -> anyhow::Result<()> {
     let endpoint = peers.endpoint();
     if let Some(renewed) = endpoint.with_changed_certificates().await? {
+        let address = peers
+            .lifecycle()
+            .look(|own, _| own.settings().address.clone());
+        let host = host_of(&address);
+        ensure!(
+            renewed.is_certified_for(host) || !endpoint.is_certified_for(host),
+            "--tls-cert is no longer valid for {host}, so clients would reject it"
+        );
         peers.try_credentials(&renewed).await.map_err(|why| {
             anyhow!(
-                "{why}. To replace the CA, first give all members both in --tls-ca or --member-ca"
+                "{why}. Put the old files back. To replace the CA, first give all members both in \
+                 --tls-ca or --member-ca, with their old certificates"
             )
         })?;
         endpoint.adopt_certificates(&renewed);

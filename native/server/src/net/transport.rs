@@ -235,6 +235,10 @@ impl Endpoint {
         }))
     }
 
+    pub(crate) fn is_certified_for(&self, host: &str) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.is_for(host))
+    }
+
     /// Uses the certificates of such a copy for all new connections.
     pub(crate) fn adopt_certificates(&self, copy: &Self) {
         if let Some((own, new)) = self.tls.as_ref().zip(copy.tls.as_ref()) {

@@ -11,15 +11,16 @@ use std::process::ExitCode;
 use anyhow::{Context, bail, ensure};
 use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::os::quoting::shell_word;
-use otterkeeper_server::settings::Settings;
 use otterkeeper_server::storage::identity::random;
 use rustls::pki_types::ServerName;
 
 use super::certificate::{self, AUTHORITY, DAYS};
-use crate::cli::console::print::doneln;
+use crate::cli::console::print::{doneln, errln};
 
 /// The folder that keeps the CA, the secrets, and the originals of all certificates.
 const OPERATOR: &str = "operator";
+/// The file there that lists the machines.
+const MEMBERS: &str = "members.toml";
 const SETTINGS: &str = "otterkeeper.toml";
 const SECRETS: [&str; 2] = ["member-secret", "admin-token"];
 
@@ -38,6 +39,9 @@ fn machine(name: &str) -> Result<String, String> {
     if [OPERATOR, AUTHORITY].contains(&&*name) {
         return Err("that name is taken by a folder or a file: use the machine's full name".into());
     }
+    if name.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
+        return Err("no other machine can connect to that address".into());
+    }
     match ServerName::try_from(&*name) {
         Ok(_) => Ok(name),
         Err(_) => Err("expected a host name or an IP address, without a port".into()),
@@ -51,8 +55,8 @@ pub(crate) fn run(
     }: &Args,
 ) -> anyhow::Result<ExitCode> {
     let operator = directory.join(OPERATOR);
-    let mut members = prepared_members(directory)?;
-    let is_new = members.is_empty();
+    let mut members = prepared_members(&operator)?;
+    let is_new = !operator.exists();
     for name in machines {
         let folder = directory.join(name);
         ensure!(
@@ -62,7 +66,7 @@ pub(crate) fn run(
         );
         ensure!(
             members.values().all(|other| other != name),
-            "{name} is given twice"
+            "{name} is given twice, or was prepared before"
         );
         let last = members.keys().next_back();
         members.insert(last.map_or(1, |last| last + 1), name.clone());
@@ -90,6 +94,12 @@ pub(crate) fn run(
             file.display()
         );
     }
+    let list = String::from_iter(
+        members
+            .iter()
+            .map(|(id, name)| format!("{id} = \"{name}\"\n")),
+    );
+    fs::write(operator.join(MEMBERS), list)?;
     for (id, name) in members.iter().filter(|(_, name)| machines.contains(name)) {
         certificate::issue(&operator, name, &[], DAYS)?;
         let folder = directory.join(name);
@@ -112,6 +122,9 @@ pub(crate) fn run(
             "{}: the CA's key, the secrets, and `env`. Keep it off the servers.",
             operator.display()
         );
+        if members.len() == 2 {
+            errln!("warning: two members cannot lose either one, so use three");
+        }
     } else {
         let added = members.iter().filter(|(_, name)| machines.contains(name));
         let added = Vec::from_iter(added.map(peer)).join(", ");
@@ -122,36 +135,17 @@ pub(crate) fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-/// The machines that have a folder already, by their IDs.
-fn prepared_members(directory: &Path) -> anyhow::Result<BTreeMap<u64, String>> {
-    let mut members = BTreeMap::new();
-    if !directory.exists() {
-        return Ok(members);
+/// The machines that were prepared earlier, by their IDs. Their folders may have been moved.
+fn prepared_members(operator: &Path) -> anyhow::Result<BTreeMap<u64, String>> {
+    if !operator.exists() {
+        return Ok(BTreeMap::new());
     }
-    for entry in
-        fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?
-    {
-        let entry = entry?;
-        let file = entry.path().join(SETTINGS);
-        if file.exists() {
-            let settings = Settings::default().over_file(Some(&file))?;
-            let id = settings.given("id").and_then(|id| id.parse().ok());
-            let id = id.with_context(|| format!("{} has no id", file.display()))?;
-            let name = entry.file_name().to_string_lossy().into_owned();
-            if let Some(other) = members.insert(id, name) {
-                bail!("{} has the same id as {other}", file.display());
-            }
-        }
-    }
-    Ok(members)
+    let file = operator.join(MEMBERS);
+    let read = || -> anyhow::Result<_> { Ok(toml::from_str(&fs::read_to_string(&file)?)?) };
+    read().with_context(|| format!("cannot read {}", file.display()))
 }
 
 fn prepare_operator(folder: &Path, machines: &[String]) -> anyhow::Result<()> {
-    ensure!(
-        !folder.exists(),
-        "{} exists already, but no machine has a folder beside it",
-        folder.display()
-    );
     create_folder(folder)?;
     certificate::authority(folder)?;
     for name in SECRETS {

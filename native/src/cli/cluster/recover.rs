@@ -105,7 +105,9 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \
          acknowledged without this member are missing.\n{next}"
     );
-    if let Some(stale) = advice_on_removed_peers(settings.peers(), &state) {
+    if let Some(stale) =
+        advice_on_removed_peers(settings.peers(), |id| state.members().was_removed(id))
+    {
         errln!("warning: {stale}");
     }
     Ok(ExitCode::SUCCESS)

@@ -38,7 +38,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (znodes, sessions) = (machine.tree().count(), machine.session_count());
     let restored = summary(&meta, Counts { znodes, sessions });
     let warning = args.place.memory_warning(machine.tree());
-    let stale = advice_on_removed_peers(settings.peers().filter(|id| *id != place.id), &machine);
+    let others = settings.peers().filter(|id| *id != place.id);
+    let stale = advice_on_removed_peers(others, |id| machine.members().was_removed(id));
     let cluster = place.found(
         Intent::Restore,
         Inheritance::new(machine, meta.last, meta.stamp).waiting_for_locks(args.wait.is_on()),

@@ -162,6 +162,10 @@ impl Clients {
 
     /// Answers the linearizable reads whose read index has been applied.
     pub(in crate::node) fn serve_confirmed(&mut self, replica: &mut Replica) {
+        // A new cluster has a leader just before the entry that sets its feature level.
+        if !replica.machine.initialised() {
+            return;
+        }
         self.confirmations.applied(replica.zxid());
         while let Some(conn) = self.confirmations.next_passed() {
             self.serve(conn, replica);
@@ -232,7 +236,7 @@ impl Clients {
                     continue;
                 }
                 PendingReply::Unproposed(_, ids, write) => {
-                    match self.propose_sessionless((conn, tag), ids, write, replica) {
+                    match self.propose_sessionless((conn, tag), ids, *write, replica) {
                         Ok(()) => return,
                         Err(failure) => Err(failure),
                     }

@@ -112,16 +112,11 @@ impl Clients {
         &mut self,
         (conn, tag): (ConnId, u64),
         ids: Identities,
-        write: Box<(Op, Option<Expected>)>,
+        write: (Op, Option<Expected>),
         replica: &mut Replica,
     ) -> Result<(), Failure> {
-        let pending = if replica.machine.initialised() {
-            let queued = self.queue_sessionless(conn, &ids, *write, replica);
-            PendingReply::Write(queued.inspect_err(|_| _ = self.sessionless.end(conn))?)
-        } else {
-            // A new cluster has a leader just before the entry that sets its feature level.
-            PendingReply::Unproposed(self.confirm(conn, replica), ids, write)
-        };
+        let queued = self.queue_sessionless(conn, &ids, write, replica);
+        let pending = PendingReply::Write(queued.inspect_err(|_| _ = self.sessionless.end(conn))?);
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
         client.replies.put_back(tag, pending);
         self.has_released = true;

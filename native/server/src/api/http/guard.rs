@@ -272,9 +272,9 @@ async fn may_administer(
     let why = match security.lack_of_administrator() {
         Some(advice) => return Err(Refusal::forbidden(advice).admins_only()),
         None if security.accepts_local_token => {
-            "only administrators may do that: run `otterkeeper` as the server's user on its machine, \
-             send the token in that user's ~/.local/state/otterkeeper/local-token, or give the \
-             servers an --admin-token"
+            "only administrators may do that: run `otterkeeper` as the server's user and without \
+             a proxy, send that user's local token (by default in \
+             ~/.local/state/otterkeeper/local-token), or give the servers an --admin-token"
         }
         None => {
             "only administrators may do that: pass the servers' --admin-token, or authenticate as \

@@ -125,7 +125,8 @@ impl Peers {
                 .zip(hello.proofs.local_proof.as_ref());
             if !both.is_some_and(|(token, proof)| channel.is_proved(token, end, proof)) {
                 return refuse(
-                    "it lacks this user's local token: give all servers the same --member-secret",
+                    "a server without --member-secret admits only those that have its user's local \
+                     token: give all servers the same --member-secret",
                 );
             }
         }

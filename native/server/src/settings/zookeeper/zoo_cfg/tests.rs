@@ -288,8 +288,6 @@ fn a_login_is_demanded_when_zookeeper_demands_it() {
     .gives("id=2");
     Case::of(&[THREE, "quorum.auth.enableSasl=true\nclientPort=1"])
         .flags("member-secret = 'x'")
-        .notes("until you set --admin-token")
-        .flags("admin-token = 'y'")
         .gives("id=2");
 }
 
@@ -317,17 +315,9 @@ fn the_member_port_serves_data_no_further_than_a_client_port() {
 }
 
 #[test]
-fn a_protected_member_port_gets_a_token_that_nobody_knows() {
-    let case = Case::of(&[THREE, MEMBER_STORES]);
-    let token = || case.run(ZooCfg::read).unwrap().0.0["admin-token"].clone();
-    assert_ne!(token(), token());
-}
-
-#[test]
 fn each_side_keeps_its_own_tls() {
     let (secure, token) = ("secureClientPort=2281\n", "admin-token = 'x'");
     Case::of(&[THREE, secure, CLIENT_STORES, MEMBER_STORES])
-        .notes("until you set --admin-token")
         .flags(token)
         .gives("tls-cert=own.pem tls-ca=clients.pem member-ca=members.pem tls-client-auth=need allow-plain=");
     Case::of(&[THREE, "server.2=b:1:2;2181\n", CLIENT_STORES, MEMBER_STORES])
