@@ -110,7 +110,11 @@ impl Machines {
             machines.set(Part::Disk, member, "healthy");
         }
         machines.cluster().run_all();
-        machines.cluster().init();
+        // The last release founds a cluster by itself.
+        if env::var_os("OTTERKEEPER_RELEASE").is_none_or(|release| server != release) {
+            machines.cluster().init();
+        }
+        machines.cluster().wait_all();
         machines
     }
 

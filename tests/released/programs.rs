@@ -23,9 +23,9 @@ use crate::repo::documentation::texts;
 /// release, its text, and what the step makes of that text.
 const UPGRADE_STEPS: &[(&str, &str, &str)] = &[(
     "docs/members.md",
-    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n",
+    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper",
     "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n\
-     # Anywhere\notterkeeper cluster init\n",
+     # Anywhere\notterkeeper cluster init",
 )];
 
 const DEPENDENCIES: [&str; 5] = [

@@ -4,8 +4,9 @@ use core::time::Duration;
 use std::fs;
 
 use otterkeeper_rig::relay::Relay;
+use otterkeeper_rig::server::peer_flags;
 use otterkeeper_tests::process::{
-    Cluster, Request, feed, free_address, http, otterkeeper, wait_for_success, wait_until,
+    Cluster, Request, binary, feed, free_address, http, otterkeeper, wait_for_success, wait_until,
 };
 
 use crate::server::lifecycle::{doctor, get, run, wait_for_state};
@@ -61,6 +62,20 @@ fn a_proxy_makes_nobody_an_administrator() {
             .contains("only administrators")
     );
     assert_eq!(through_proxy(&["get", "/"]).0, Some(0));
+}
+
+#[test]
+fn a_check_expects_the_local_token_and_creates_none() {
+    let cluster = Cluster::prepare(1, &[]);
+    let state = cluster.folder().join("state");
+    let peers = [cluster.servers(), free_address()];
+    let mut check = cluster.member(0).otterkeeper(binary(), &peer_flags(&peers));
+    let output = check
+        .arg("--check")
+        .env("XDG_STATE_HOME", &state)
+        .output()
+        .unwrap();
+    assert!(output.status.success() && !state.exists(), "{output:?}");
 }
 
 #[test]

@@ -56,7 +56,16 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         assert!(status.status.success(), "{server}: {status:?}");
     }
     for member in ["1", "2", "1"] {
-        let transfer = || otterkeeper(&["cluster", "transfer", member, "--server", &http[0]]);
+        let transfer = || {
+            otterkeeper(&[
+                "cluster",
+                "transfer",
+                member,
+                "--admin-token=otter",
+                "--server",
+                &http[0],
+            ])
+        };
         wait_until(&format!("member {member} leads"), transfer, |moved| {
             moved.status.success()
                 || String::from_utf8_lossy(&moved.stderr).contains("is already the leader")

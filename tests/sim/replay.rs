@@ -64,10 +64,16 @@ fn a_trace_replays_to_equal_digests() {
 
     // A changed trace is noticed.
     let is_message = |input: &NodeInput| matches!(input, NodeInput::Peer { .. });
-    let dropped = read.steps.iter().position(
-        |step| matches!(step, TraceStep::Call { node: NodeId(1), inputs, .. } if inputs.iter().any(is_message)),
-    );
-    read.steps.remove(dropped.expect("node 1 was called"));
+    let checked = read.steps.iter_mut().find_map(|step| match step {
+        TraceStep::Call {
+            node: NodeId(1),
+            inputs,
+            digest: Some(_),
+            ..
+        } if inputs.iter().any(is_message) => Some(inputs),
+        _ => None,
+    });
+    checked.expect("node 1 got a message").clear();
     assert!(matches!(
         replay_calls(&read, Some(NodeId(1))),
         Err(Divergence::Digest { .. })

@@ -170,7 +170,7 @@ fn doctor_names_the_parent_of_many_large_values() {
 }
 
 #[test]
-fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
+fn check_fails_and_restore_warns_if_the_data_exceeds_the_budget() {
     let mut cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
     let described = "the memory budget is 128.00 MiB, from --memory-bytes, and allows a tree of 16";
     cluster.wait_for_log(0, described);
@@ -183,7 +183,7 @@ fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     };
     let check = |budget| {
-        run(&[
+        let output = otterkeeper(&[
             "serve",
             "--check",
             "--id=1",
@@ -191,24 +191,30 @@ fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
             &data,
             "--memory-bytes",
             budget,
-        ])
+        ]);
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.success(), printed)
     };
     let backup = format!("{folder}/backup");
     run(&["backup", &backup, "--server", &cluster.member(0).http]);
-    assert!(check("128MiB").contains("not verified while the server runs"));
+    assert!(
+        check("128MiB")
+            .1
+            .contains("not verified while the server runs")
+    );
     cluster.stop(0);
 
     for (budget, is_exceeded) in [("128MiB", true), ("256MiB", false)] {
         let config = format!("{folder}/{budget}.toml");
         let settings = format!("id = 1\ndata = '{folder}/{budget}'\nmemory-bytes = '{budget}'");
         std::fs::write(&config, settings).unwrap();
-        for printed in [
-            check(budget),
-            run(&["restore", &backup, "--config", &config]),
-        ] {
-            let warns = printed.contains("warning: the tree needs") && printed.contains(described);
-            assert_eq!(printed.contains("warning"), is_exceeded, "{printed}");
-            assert_eq!(warns, is_exceeded, "{printed}");
+        let (passes, checked) = check(budget);
+        assert_eq!(passes, !is_exceeded, "{checked}");
+        let restored = run(&["restore", &backup, "--config", &config]);
+        assert_eq!(restored.contains("warning"), is_exceeded, "{restored}");
+        for printed in [checked, restored] {
+            let says_why = printed.contains("the tree needs") && printed.contains(described);
+            assert_eq!(says_why, is_exceeded, "{printed}");
         }
     }
 }

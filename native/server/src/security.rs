@@ -36,6 +36,8 @@ pub struct Security {
     pub(crate) secrets: SharedSecrets,
     /// The token that this user's servers share, if this one listens on loopback.
     pub(crate) local_token: Option<Secret>,
+    /// Whether the start could not get that token. A check, which creates none, expects it.
+    pub(crate) lacks_local_token: bool,
     /// Whether `local_token` makes an administrator.
     pub(crate) accepts_local_token: bool,
     /// The authorities whose certificates only members have.

@@ -206,6 +206,8 @@ impl Settings {
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.readable_secrets = self.readable_secrets();
+        let mistake = security.secrets.read().find_mistake();
+        security.secrets.write().mistake = mistake;
         let own = server.advertise.as_ref().or(server.members.get(&id));
         server
             .members

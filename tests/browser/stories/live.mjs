@@ -154,6 +154,7 @@ export function live({ browser }) {
       await new Promise((later) => setTimeout(later, SILENCE));
       const page = await visit(lead);
       await page.getByTestId("live-story").getByText(`Node ${old} leads term`).first().waitFor();
+      await unlock(page);
       const saved = page.waitForEvent("download");
       await page.getByTestId("live-flight-save").click();
       assert.equal((await saved).suggestedFilename(), "otterkeeper.flight");

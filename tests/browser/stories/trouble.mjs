@@ -95,6 +95,7 @@ export function trouble({ browser }) {
       servers.signal(old, "SIGCONT");
       await isLost(page, false);
       await page.waitForSelector(`#node-${old}[data-role="follower"]`);
+      await signIn(page);
       // A replay opens just before the last election, when that node recorded nothing.
       const saved = page.waitForEvent("download");
       await page.getByTestId("live-flight-save").click();
@@ -222,6 +223,7 @@ export function trouble({ browser }) {
       execFileSync(program, ["bench", "--zk", servers.zk(lead), "--connections", "1", "--seconds", "3"], { stdio: "ignore" });
       const page = await visit(story, servers.home(own));
       await says(page, "quorum", "3 of 3");
+      await signIn(page);
       const saved = page.waitForEvent("download");
       await page.getByTestId("live-flight-save").click();
       await says(page, "live-outcome", "with nodes 1, 2, 3");

@@ -107,9 +107,14 @@ impl Identities {
         Ok(())
     }
 
-    /// Whether the client is an administrator, or has an identity that the settings require.
+    /// Whether the client is an administrator, or has an identity that the settings require. As in
+    /// ZooKeeper, the password of the super user is not enough.
     pub(super) fn suffice(&self, config: &NodeConfig) -> bool {
-        let enough = |id: &Identity| id.scheme == SUPER || config.enforce_auth.contains(&id.scheme);
+        let is_super_user = |id: &Identity| config.super_digest.as_ref() == Some(&id.id);
+        let enough = |id: &Identity| {
+            config.enforce_auth.contains(&id.scheme)
+                || id.scheme == SUPER && !self.all().iter().any(is_super_user)
+        };
         config.enforce_auth.is_empty() || self.all().iter().any(enough)
     }
 }

@@ -119,7 +119,7 @@ pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
     warnings.extend(readable.map(|message| Warning::new("readable_secret", message)));
     let nobody = security.lack_of_administrator();
     warnings.extend(nobody.map(|message| Warning::new("no_administrator", message)));
-    if security.secrets.read().mistake().is_some() {
+    if security.secrets.read().mistake.is_some() {
         // Anyone may read the status, so it does not say which secret can be guessed.
         let message = "the settings have a mistake that weakens this server's protection: see the \
             start of its log, or `otterkeeper serve --check`";

@@ -79,7 +79,7 @@ pub(super) async fn replace_secrets(peers: &Peers, new: Secrets) -> anyhow::Resu
         "adding or removing --member-secret or --admin-token needs a restart"
     );
     // A mistake that the cluster already has must be accepted for as long as it is being changed.
-    if let (Some(mistake), None) = (new.mistake(), old.mistake()) {
+    if let (Some(mistake), None) = (&new.mistake, &old.mistake) {
         bail!("{mistake}");
     }
     peers.try_credentials(&endpoint.with_secrets(new.clone())).await.map_err(|why| {

@@ -38,7 +38,7 @@ impl Ports {
     ) -> anyhow::Result<Self> {
         let endpoint = Endpoint::new(server.security.clone(), peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
-        if let Some(mistake) = server.security.secrets.read().mistake() {
+        if let Some(mistake) = &server.security.secrets.read().mistake {
             tracing::error!("{mistake}");
         }
         for warning in warnings::of_settings(&server.security) {

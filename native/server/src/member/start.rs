@@ -48,7 +48,7 @@ pub(super) fn settings(server: &Setup) -> Settings {
             .auto_join
             .then_some(Span(server.replace_after.as_micros() as u64)),
         promise: server.node.promise(),
-        peer_trust: peer_trust(server, security.local_token.is_some()),
+        peer_trust: peer_trust(server),
         demands: server.demands(),
         logins: logins(server),
         forget_old_copy: server.forget_old_copy,
@@ -83,12 +83,15 @@ pub(super) fn load_local_token(server: &mut Setup) {
                 server.security.local_token = Some(token);
                 server.security.accepts_local_token = is_for_administrators;
             }
-            Err(error) => tracing::warn!("{error:#}"),
+            Err(error) => {
+                tracing::warn!("{error:#}");
+                server.security.lacks_local_token = true;
+            }
         }
     }
 }
 
-fn peer_trust(server: &Setup, has_local_token: bool) -> PeerTrust {
+fn peer_trust(server: &Setup) -> PeerTrust {
     let security = &server.security;
     // Only a standalone ZooKeeper has no quorum port.
     let replaces_quorum_port = server.predecessor.data_dir.is_some() && server.members.len() > 1;
@@ -96,7 +99,7 @@ fn peer_trust(server: &Setup, has_local_token: bool) -> PeerTrust {
         PeerTrust::Open
     } else if security.guards_members() {
         PeerTrust::Authenticated
-    } else if has_local_token && is_loopback(&server.listen) {
+    } else if !security.lacks_local_token && is_loopback(&server.listen) {
         PeerTrust::Local
     } else if replaces_quorum_port {
         PeerTrust::Open
@@ -116,21 +119,12 @@ pub(super) fn check_new_member(server: &Setup) -> anyhow::Result<()> {
     // A server that joins a cluster needs that cluster's secrets, however weak they are.
     let is_existing =
         server.joins || server.cluster_id.is_some() || server.predecessor.data_dir.is_some();
-    if let Some(mistake) = server
-        .security
-        .secrets
-        .read()
-        .mistake()
-        .filter(|_| !is_existing)
-    {
+    if !is_existing && let Some(mistake) = &server.security.secrets.read().mistake {
         bail!("{mistake}. To join a cluster that already has this secret, set --join");
     }
-    let settings = Settings {
-        // The start generates the token, and checks this again.
-        peer_trust: peer_trust(server, true),
-        ..settings(server)
-    };
-    settings.check_new_member().map_err(anyhow::Error::msg)
+    settings(server)
+        .check_new_member()
+        .map_err(anyhow::Error::msg)
 }
 
 fn logins(server: &Setup) -> Logins {

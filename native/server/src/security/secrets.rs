@@ -23,11 +23,13 @@ pub(crate) struct Secrets {
     /// Accepted in addition to `admin_token`, while that is being changed.
     pub(crate) other_admin_tokens: Vec<Secret>,
     pub(crate) users: Users,
+    /// The result of `find_mistake`, which may wait for the disk.
+    pub(crate) mistake: Option<String>,
 }
 
 impl Secrets {
     /// Names a secret that anyone could guess, because it is not the value that was meant.
-    pub(crate) fn mistake(&self) -> Option<String> {
+    pub(crate) fn find_mistake(&self) -> Option<String> {
         let members = self.member_secret.iter().chain(&self.other_member_secrets);
         let tokens = self.admin_token.iter().chain(&self.other_admin_tokens);
         let mut all = (members.map(|secret| ("member-secret", secret.text())))
@@ -192,7 +194,7 @@ mod tests {
                 admin_token: Secret::read(text).ok(),
                 ..Secrets::default()
             };
-            secrets.mistake().unwrap_or_default()
+            secrets.find_mistake().unwrap_or_default()
         };
         let file = tempfile::NamedTempFile::new().unwrap();
         let path = file.path().to_str().unwrap();

@@ -62,7 +62,13 @@ fn no_sample_founds_a_cluster_beside_zookeeper() {
     }
 
     let service = site.start_service(1);
-    wait_for_success(&["cluster", "init", "--server", &site.quorum(1)]);
+    wait_for_success(&[
+        "cluster",
+        "init",
+        "--admin-token=otter",
+        "--server",
+        &site.quorum(1),
+    ]);
     wait_for_success(&["create", "/new", "--server", &site.quorum(1)]);
     drop(service);
     write(&signs[0], "");
@@ -77,7 +83,13 @@ fn no_sample_founds_a_cluster_beside_zookeeper() {
         &format!("{sample}peer = ['1=ws://127.0.0.1:8080']\n"),
     );
     let _service = site.start_service(1);
-    wait_for_success(&["cluster", "init", "--server", &site.quorum(1)]);
+    wait_for_success(&[
+        "cluster",
+        "init",
+        "--admin-token=otter",
+        "--server",
+        &site.quorum(1),
+    ]);
     wait_for_success(&["create", "/new", "--server", &site.quorum(1)]);
 }
 

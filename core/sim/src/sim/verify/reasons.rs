@@ -49,6 +49,8 @@ struct Conn {
     watches: u64,
     /// The reasons for which its open requests may be refused, by tag.
     valid: Vec<(u64, RefusalCause)>,
+    /// Its write without a session, which the member may decide on in a later step.
+    sessionless: Option<(u64, NodeRequest)>,
 }
 
 impl Reasons {
@@ -81,6 +83,7 @@ impl Reasons {
     pub(crate) fn check_step(&mut self, view: View<'_>, out: &[NodeOutput]) -> Result<(), String> {
         self.step_bytes = 0;
         self.logins.clear();
+        self.note_later_reasons(view);
         for output in out {
             match output {
                 NodeOutput::Reply {
@@ -161,6 +164,9 @@ impl Reasons {
 
         let conn = self.conns.entry(conn).or_default();
         conn.watches += demand.watches;
+        if matches!(request, NodeRequest::Sessionless { .. }) {
+            conn.sessionless = Some((tag, request.clone()));
+        }
         let lacks_watch =
             demand.watches > 0 && exceeds(config.watches_per_connection, conn.watches);
         let reasons = [
@@ -176,6 +182,35 @@ impl Reasons {
         ];
         let valid = reasons.into_iter().filter(|(_, holds)| *holds);
         conn.valid.extend(valid.map(|(cause, _)| (tag, cause)));
+    }
+
+    /// Adds the reasons that have arisen while writes without a session wait for the leader.
+    fn note_later_reasons(&mut self, view: View<'_>) {
+        let mut conns = core::mem::take(&mut self.conns);
+        for conn in conns.values_mut() {
+            let Some((tag, request)) = &conn.sessionless else {
+                continue;
+            };
+            let demand = Demand::of(request, view);
+            let pending = view.pending_bytes();
+            let is_busy = pending > 0 && pending + demand.bytes > view.settings().pending_bytes;
+            for (cause, holds) in [
+                (RefusalCause::Busy, is_busy),
+                (
+                    RefusalCause::DiskFull,
+                    demand.stores_data && self.are_disks_full(view),
+                ),
+                (
+                    RefusalCause::MemoryFull,
+                    demand.grows_tree && self.is_tree_full(view),
+                ),
+            ] {
+                if holds && !conn.valid.contains(&(*tag, cause)) {
+                    conn.valid.push((*tag, cause));
+                }
+            }
+        }
+        self.conns = conns;
     }
 
     /// Counts a request for each identity of its connection. Returns whether any of them may have

@@ -37,7 +37,7 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     }
     warnings.extend(certificate_expiry::warnings());
     warnings.extend(server.security.readable_secrets.clone());
-    wrong.extend(server.security.secrets.read().mistake());
+    wrong.extend(server.security.secrets.read().mistake.clone());
     let backups = server.backups.directory.as_deref();
     let state = data(&server.data).and_then(|()| state(server));
     for (flag, outcome) in [

@@ -22,8 +22,8 @@ type Values = fn(&Setup) -> Vec<String>;
 #[rustfmt::skip] // One line a setting.
 const PROTECTIVE: &[(&str, Effect, Values)] = &[
     ("enforce-auth",       Restricts, refused_logins),
-    ("tls-cert",           Restricts, |server| when(server.security.certificate.is_some())),
-    ("allow-plain",        Restricts, |server| when(requires_tls(server))),
+    ("tls-cert",           Restricts, |server| when(requires_tls(server) || requires_member_tls(server))),
+    ("allow-plain",        Restricts, refused_without_protection),
     ("zk-tls",             Restricts, |server| when(requires_zookeeper_tls(server))),
     ("tls-client-auth",    Restricts, |server| when(requires_certificate(server))),
     ("member-verify-host", Restricts, |server| when(server.security.verifies_member_hosts)),
@@ -46,6 +46,21 @@ fn when(is_on: bool) -> Vec<String> {
 
 const fn requires_tls(server: &Setup) -> bool {
     server.security.certificate.is_some() && !server.security.allows_plain_clients
+}
+
+const fn requires_member_tls(server: &Setup) -> bool {
+    server.security.certificate.is_some() && !server.security.is_member_tls_optional()
+}
+
+fn refused_without_protection(server: &Setup) -> Vec<String> {
+    let refuses_members = server.security.guards_members() && !server.security.allows_plain_members;
+    let all = [
+        ("clients", requires_tls(server)),
+        ("members", refuses_members),
+    ];
+    all.into_iter()
+        .filter_map(|(who, is_refused)| is_refused.then(|| who.into()))
+        .collect()
 }
 
 fn requires_zookeeper_tls(server: &Setup) -> bool {
@@ -152,6 +167,7 @@ mod tests {
                 "",
                 "allow-plain = ['clients']",
             ),
+            ("member-secret = 's'", "", "allow-plain = ['members']"),
             (TLS, "", "zk-tls = 'off'"),
             (TLS, "tls-client-auth = 'need'", ""),
             (TLS, "member-verify-host = true", ""),
