@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/version: 0.3.0
 data:
   REPLICAS: "3"
-  TEMPLATE: "14763af84b2f3dcb33039d80d520fc6b8c57929db80f51d8cc87de91f292120f"
+  TEMPLATE: "94d1c568d61aca2b4dea0d263c5a38ab9413ab64855d3c67f28c13166ff27c33"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
