@@ -6,6 +6,7 @@ pod is that it listens on its own 127.x.y.z instead of 0.0.0.0.
 
 import base64
 import http.client
+import ipaddress
 import itertools
 import json
 import os
@@ -35,6 +36,11 @@ def run(*command, stdin=None, fails=False, env=None):
     )
     assert bool(done.returncode) == fails, f"{command}\n{done.stdout}{done.stderr}"
     return done.stdout + done.stderr if fails else done.stdout
+
+
+def disguised(address: str) -> str:
+    """A spelling that the server does not take for loopback, where it would found a cluster by itself."""
+    return str(int(ipaddress.ip_address(address)))
 
 
 def wait_until(what, condition):
@@ -105,7 +111,7 @@ class Container:
             self.env |= (node.find("configmaps", source["configMapRef"]["name"]) or {"data": {}})["data"]
         for variable in self.spec.get("env", []):
             if (value := self.value_of(variable)) is not None:
-                self.env[variable["name"]] = value.replace("0.0.0.0", address).replace("[::]", "[::1]")
+                self.env[variable["name"]] = value.replace("0.0.0.0", disguised(address)).replace("[::]", "[::1%1]")
         self.sandbox = self.mount()
         command = [self.expand(it) for it in self.spec["command"] + self.spec.get("args", [])]
         reader, writer = os.pipe()
