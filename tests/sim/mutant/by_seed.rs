@@ -293,7 +293,9 @@ fn a_failing_seed_shrinks_to_a_script() {
             profile: Profile::Storm,
             ..SeedOptions::default()
         };
-        let case = (1..=SEEDS).find_map(|seed| FailingRun::of_seed(seed, &options));
+        // A run in which the bug trips an assertion has no violation to shrink.
+        let mut seeds = (1..=SEEDS).filter(|seed| run_caught(*seed, &options).is_ok());
+        let case = seeds.find_map(|seed| FailingRun::of_seed(seed, &options));
         let case = case.expect("the swarm finds this bug");
         let (name, before) = (case.failure.name, case.interventions.len());
         let small = case.shrink(FailingRun::RUNS, |_, _| {});

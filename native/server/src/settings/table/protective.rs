@@ -58,9 +58,8 @@ fn refused_without_protection(server: &Setup) -> Vec<String> {
         ("clients", requires_tls(server)),
         ("members", refuses_members),
     ];
-    all.into_iter()
-        .filter_map(|(who, is_refused)| is_refused.then(|| who.into()))
-        .collect()
+    let refused = all.into_iter().filter(|(_, is_refused)| *is_refused);
+    refused.map(|(who, _)| who.into()).collect()
 }
 
 fn requires_zookeeper_tls(server: &Setup) -> bool {
