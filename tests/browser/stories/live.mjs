@@ -187,6 +187,7 @@ export function live({ browser }) {
 
     test("sessions can be sorted by their requests and by their bytes", async () => {
       const page = await visit(1);
+      await unlock(page);
       await page.getByTestId("live-sessions").click();
       await put("/large", "x".repeat(500_000));
       const first = page.getByTestId("live-rows").locator("tbody tr").first().locator("td");

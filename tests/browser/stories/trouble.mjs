@@ -142,9 +142,9 @@ export function trouble({ browser }) {
         for (let number = 0; number < most && (await put(number)).ok; number += 1);
       }
       const page = await visit(story, `${servers.home(1)}#/znodes/app`);
+      await signIn(page);
       await says(page, "live-findings", "the largest subtrees: /big");
       await agrees(page, "--server", servers.address(1));
-      await signIn(page);
       await page.getByTestId("live-value").fill("y ".repeat(10_000));
       await page.getByTestId("live-save").click();
       await says(page, "live-outcome", "memory budget");
