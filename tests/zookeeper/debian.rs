@@ -149,10 +149,10 @@ fn a_swap_survives_a_reboot_and_the_purge() {
             .lines()
             .count()
     };
-    // The settings, the key store, its password, the token, the cluster's memory and the data.
+    // The settings, the key store, its password, the token and the data.
     assert_eq!(
         ["otterkeeper", "zookeeper", "nobody"].map(readable),
-        [6, 0, 0]
+        [5, 0, 0]
     );
 
     machine.reboot();

@@ -63,12 +63,10 @@ fn the_manual_starts_a_prepared_member() {
         .filter(|line| !line.contains("keeper2") && !line.contains("keeper3"));
     let report = machine.run(&format!(
         "apt-get purge -y zookeeper zookeeperd
-         apt-get install -y /otterkeeper.deb
+         echo 127.0.1.1 keeper1 >> /etc/hosts
          ssh() {{ shift; \"$@\"; }}
          {}",
-        Vec::from_iter(own)
-            .join("\n")
-            .replace("keeper1", "localhost")
+        Vec::from_iter(own).join("\n")
     ));
     assert!(
         report.contains("is the leader") && !report.contains("secret"),
