@@ -51,7 +51,8 @@ class Installation:
     def init(self) -> None:
         """Founds the cluster as the manual says. The stand-in for the kubelet has no `kubectl exec`."""
         command = manual("Begin afresh")[1].split(" -- ")[1].strip() + " >&2 && echo founded || true"
-        wait_until("it is founded", lambda: f"{NAME}-0" in self.kubelet.members() and self.container().exec(command))
+        wait_until("the pod runs", lambda: f"{NAME}-0" in self.kubelet.members() and self.container())
+        wait_until("it is founded", lambda: self.container().exec(command))
 
     def settle(self, replicas):
         """Waits until all pods are voters, and checks that their cluster is still the first one."""

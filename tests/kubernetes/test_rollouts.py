@@ -138,8 +138,10 @@ def test_tls_backups_and_a_restore(site):
 
 
 def test_applying_the_plain_manifest_after_scaling(site):
-    secret, apply, record = manual("Without Helm")
-    site.sh(secret + apply + record)
+    secret, apply, init = manual("Without Helm")
+    assert init == manual("Begin afresh")[1]
+    site.sh(secret + apply)
+    site.init()
     site.start_workload(3)
     with site.change("apply after kubectl scale", 3, stops=2, removed=[3, 4]):
         site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
@@ -199,6 +201,9 @@ def test_hooks_do_not_wait_for_secrets(site, tmp_path):
         site.sh(manual("Without Helm")[0])
         site.create_tls_secret()
         upgrade.result()
+    # An upgrade founds no cluster, not even one of a single member.
+    wait_until("the pod waits", lambda: "Only for a new cluster" in site.logs("0"))
+    site.init()
     site.settle(1)
 
 

@@ -89,7 +89,10 @@ fn a_broken_link_between_followers_is_named_and_counted_everywhere() {
         let shown = || ask(server, "/api/v1/cluster")["failure_tolerance"].clone();
         wait_until("the report agrees", shown, |count| *count == 0);
     }
-    let (code, refusal) = run(&servers, "cluster rebalance");
+    let (code, refusal) = run(
+        &servers,
+        &format!("cluster rebalance --admin-token={}", cluster.local_token(0)),
+    );
     assert!(code == Some(1) && refusal.contains(&cause), "{refusal}");
 
     drop(cuts);

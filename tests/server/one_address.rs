@@ -166,7 +166,13 @@ fn a_starting_member_waits_for_running_voters_but_not_forever() {
         cluster.member(0).http.clone(),
         cluster.member(2).http.clone(),
     );
-    says(&first, "cluster transfer 1", 0, "");
+    let token = cluster.local_token(0);
+    says(
+        &first,
+        &format!("cluster transfer 1 --admin-token={token}"),
+        0,
+        "",
+    );
     let restart = |cluster: &mut Cluster, wait_ms: &str| {
         cluster.kill(2);
         is_stale.store(true, Ordering::Relaxed);

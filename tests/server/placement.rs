@@ -22,7 +22,11 @@ fn a_far_leader_is_named_and_a_handover_avoids_it() {
     cluster.wait_all();
     let servers = cluster.servers();
     let transfer = |id| {
-        let command = format!("cluster transfer {id}");
+        // The command may reach the leader through its relay.
+        let command = format!(
+            "cluster transfer {id} --admin-token={}",
+            cluster.local_token(0)
+        );
         wait_until(
             &command,
             || run(&servers, &command),

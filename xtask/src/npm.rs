@@ -140,11 +140,19 @@ fn inlined(name: &str, profile: &str, loader: &str) -> Result<String> {
     let folder = crate::target("npm").join(name);
     page::bind(&toolchain::folder().join(compiled), &folder, false)?;
     let bytes = fs::read(folder.join(page::MODULE))?;
-    let module: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(
-        fs::read_to_string(folder.join("otterkeeper.js"))?
-            + &loader.replace("WASM_IN_HEX", &module),
-    )
+    let module = serde_json::to_string(&encode(&bytes))?;
+    Ok(fs::read_to_string(folder.join("otterkeeper.js"))?
+        + &loader.replace("\"WASM_AS_TEXT\"", &module))
+}
+
+/// Writes each byte as a digit in base 86, after `y` or `z` if it is 86 or 172 higher than that.
+/// Most bytes stay one character, so this compresses better than hex, which beats Base64.
+fn encode(bytes: &[u8]) -> String {
+    let digits = bytes.iter().flat_map(|byte| {
+        let prefix = (*byte >= 86).then_some(85 + byte / 86);
+        prefix.into_iter().chain([byte % 86])
+    });
+    digits.map(|digit| char::from(b'#' + digit)).collect()
 }
 
 /// Tells the scripts in `tests/npm` where everything is.
