@@ -7,6 +7,7 @@ pub(crate) mod config;
 pub(crate) mod dev;
 pub(crate) mod doctor;
 pub(crate) mod flight;
+#[cfg(feature = "tls")]
 mod prepare;
 pub(crate) mod reconfig;
 pub(crate) mod recover;

@@ -24,7 +24,7 @@ use otterkeeper_server::diagnosis::verdict::{pending_changes, verdict};
 use serde_json::{Value, json};
 
 use self::survey::survey;
-use super::{config, prepare};
+use super::config;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::print::outln;
 use crate::cli::console::terminal::print_error;
@@ -41,7 +41,8 @@ pub(crate) struct Args {
 enum Command {
     /// Write a folder with settings, certificates and secrets for each machine of a cluster, and
     /// one for its operator.
-    Prepare(prepare::Args),
+    #[cfg(feature = "tls")]
+    Prepare(super::prepare::Args),
     /// Found a new, empty cluster, once all of its servers are running. Never automate this.
     Init(new_cluster::Init),
     /// Print the role and state of each member.
@@ -99,7 +100,8 @@ pub(crate) struct Status {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Command::Prepare(args) => prepare::run(&args),
+        #[cfg(feature = "tls")]
+        Command::Prepare(args) => super::prepare::run(&args),
         Command::Init(args) => new_cluster::init(&args),
         Command::Status(args) => status(args),
         Command::Config { remote, config } => {

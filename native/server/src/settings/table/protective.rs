@@ -23,7 +23,8 @@ type Values = fn(&Setup) -> Vec<String>;
 const PROTECTIVE: &[(&str, Effect, Values)] = &[
     ("enforce-auth",       Restricts, refused_logins),
     ("tls-cert",           Restricts, |server| when(requires_tls(server) || requires_member_tls(server))),
-    ("allow-plain",        Restricts, refused_without_protection),
+    ("allow-plain",        Restricts, |server| when(requires_tls(server))),
+    ("allow-plain",        Permits,   |server| when(admits_strangers(server))),
     ("zk-tls",             Restricts, |server| when(requires_zookeeper_tls(server))),
     ("tls-client-auth",    Restricts, |server| when(requires_certificate(server))),
     ("member-verify-host", Restricts, |server| when(server.security.verifies_member_hosts)),
@@ -52,14 +53,8 @@ const fn requires_member_tls(server: &Setup) -> bool {
     server.security.certificate.is_some() && !server.security.is_member_tls_optional()
 }
 
-fn refused_without_protection(server: &Setup) -> Vec<String> {
-    let refuses_members = server.security.guards_members() && !server.security.allows_plain_members;
-    let all = [
-        ("clients", requires_tls(server)),
-        ("members", refuses_members),
-    ];
-    let refused = all.into_iter().filter(|(_, is_refused)| *is_refused);
-    refused.map(|(who, _)| who.into()).collect()
+fn admits_strangers(server: &Setup) -> bool {
+    server.security.guards_members() && server.security.allows_plain_members
 }
 
 fn requires_zookeeper_tls(server: &Setup) -> bool {
@@ -202,7 +197,10 @@ mod tests {
             );
             named.insert(setting.clone());
         }
-        assert_eq!(named.len(), PROTECTIVE.len());
+        assert_eq!(
+            named,
+            PROTECTIVE.iter().map(|row| row.0.to_owned()).collect()
+        );
         assert!(
             named
                 .iter()
