@@ -69,7 +69,7 @@ fn the_manual_starts_a_prepared_member() {
         Vec::from_iter(own).join("\n")
     ));
     assert!(
-        report.contains("is the leader") && !report.contains("secret"),
+        report.contains("is the leader") && !report.contains("can read"),
         "{report}"
     );
 }
