@@ -8,8 +8,11 @@ mod v0_1_6;
 mod v0_2_0;
 
 use core::ops::Range;
+use std::fs::{self, Permissions};
 use std::net::TcpListener;
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
@@ -22,7 +25,10 @@ use otterkeeper_server::storage::files::Dir;
 use otterkeeper_server::storage::identity::DataDir;
 use otterkeeper_server::storage::snapshots::Snapshots;
 use otterkeeper_server::storage::wal::{SEGMENT_BYTES, Wal};
-use otterkeeper_tests::process::{Cluster, Socket, lock_fixed_ports, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{
+    Cluster, Request as HttpRequest, Socket, binary, lock_fixed_ports, metric, otterkeeper, skip,
+    temp_folder, wait_until,
+};
 use serde_json::{Value, json};
 
 use super::{LEVEL, path, text, unpack, wait_for_level};
@@ -460,4 +466,61 @@ fn import_and_export(name: &str) -> String {
     }
     assert_eq!(then.len(), now.len());
     exported
+}
+
+#[test]
+fn the_level_is_not_raised_while_the_tree_exceeds_a_default_budget() {
+    let folder = temp_folder();
+    let Some(small) = with_little_memory(folder.path()) else {
+        return skip("a server cannot get a mount namespace of its own");
+    };
+    // A restored cluster of that time enforces no default budget.
+    let (_ports, mut cluster) = RESTORED_0_1_1.prepare();
+    RESTORED_0_1_1.start(&mut cluster, 0..2);
+    cluster.set_binary(&small);
+    RESTORED_0_1_1.start(&mut cluster, 2..3);
+    let write = |line: &str, bytes| {
+        let request = HttpRequest::new(&cluster.member(0).http, line);
+        request.body(vec![0; bytes]).send().unwrap().code
+    };
+    let put = |number| write(&format!("PUT /api/v1/znodes/filler-{number}"), 1_000_000);
+    assert!((0..18).all(|number| put(number) == 201));
+    let raise = || {
+        let done = otterkeeper(&["cluster", "raise-level", "--server", &cluster.servers()]);
+        (
+            done.status.success(),
+            String::from_utf8(done.stderr).unwrap(),
+        )
+    };
+    let (has_risen, why) = raise();
+    assert!(
+        !has_risen && why.contains("member 3") && why.contains("--memory-bytes"),
+        "{why}"
+    );
+
+    for number in 0..9 {
+        assert_eq!(
+            write(&format!("DELETE /api/v1/znodes/filler-{number}"), 0),
+            204
+        );
+    }
+    wait_until("it rises", raise, |(has_risen, _)| *has_risen);
+    let limit = || metric(&cluster.member(0).http, "tree_limit_bytes");
+    wait_until("the budget holds", limit, |limit| *limit == Some(16 << 20));
+    assert!((0..9).any(|number| put(number) == 507));
+}
+
+/// A program that starts the server as if in a container of 128 MiB.
+fn with_little_memory(folder: &Path) -> Option<PathBuf> {
+    let limit = "mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && \
+                 echo 134217728 | tee memory.max > memory/memory.limit_in_bytes";
+    let script = format!(
+        "#!/bin/sh\nexec unshare --mount sh -c '({limit}) && exec \"$0\" \"$@\"' '{}' \"$@\"\n",
+        binary().display()
+    );
+    let program = folder.join("otterkeeper");
+    fs::write(&program, script).unwrap();
+    fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+    let version = Command::new(&program).arg("--version").output().ok()?;
+    version.status.success().then_some(program)
 }

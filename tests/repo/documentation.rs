@@ -2,6 +2,7 @@
 //! commands run (`commands`). It reads `README.md`, `CHANGELOG.md` and the pages below `docs/`.
 
 mod commands;
+mod http;
 pub(crate) mod markdown;
 pub(crate) mod operator;
 mod production;

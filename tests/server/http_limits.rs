@@ -228,3 +228,38 @@ fn prompt_readers_wait_their_turn_and_are_all_served() {
         }
     });
 }
+
+#[test]
+fn polls_leave_room_for_writes_and_their_refusal_is_reported() {
+    for (flag, polls, limit) in [
+        (LEAST_BUDGET, 700, "--memory-bytes"),
+        ("--connections=40", 40, "--connections:"),
+        (
+            "--connections-per-address=40",
+            40,
+            "--connections-per-address",
+        ),
+    ] {
+        let cluster = Cluster::start_with(1, &[flag]);
+        let server = &cluster.member(0).http;
+        let poll = |wait| {
+            let line = format!("GET /api/v1/znodes/setting?wait={wait}");
+            Request::new(server, &line).http_1_1()
+        };
+        let refused = r#"connections_closed_total{reason="too_many_waiting_requests"}"#;
+        let _polls = Vec::from_iter((0..polls).map(|_| open(&cluster, &poll("5m").head())));
+        wait_until(
+            limit,
+            || send(poll("1ms")),
+            |reply| reply.body.contains(limit),
+        );
+        assert!(metric(server, refused) > Some(0));
+        let status = send(request(&cluster, "GET /api/v1/status")).body;
+        assert!(status.contains("refused_clients") && status.contains("long polls"));
+        // Each of these must wait for its body.
+        for mut write in [(); 5].map(|()| unfinished(&cluster, 1)) {
+            write.write_all(b"x").unwrap();
+            assert!([200, 201].contains(&self::status(&write)), "{flag}");
+        }
+    }
+}

@@ -216,7 +216,8 @@ fn early_pongs_and_parts_go_only_to_clients_that_ask_for_them() {
         let mut released = open(server, "?causes&heartbeat", 40_000);
         let mut current = open(server, "?early_pongs&parts", 40_000);
         let mut busy = open(server, "?early_pongs&parts", 4_000);
-        let mut stalled = [(); 8].map(|()| open(server, "", 40_000));
+        // With longer timeouts than `busy`, they would have to let its read pass.
+        let mut stalled = [(); 16].map(|()| open(server, "", 4_000));
         for socket in &mut stalled {
             send(socket, [get()]);
         }
@@ -236,5 +237,22 @@ fn early_pongs_and_parts_go_only_to_clients_that_ask_for_them() {
         assert_eq!(replies(&mut busy, 3), (vec![2, 3, EARLY_PING], true));
         assert_eq!(replies(&mut current, 2), (vec![2, 3], true));
         assert_eq!(replies(&mut released, 3), (vec![2, 3, EARLY_PING], false));
+    });
+}
+
+#[test]
+fn a_websocket_with_a_shorter_timeout_passes_stalled_readers() {
+    with_member(&[BUDGET], async |server| {
+        let get = || (2, read(ReadKind::Data, "/a"));
+        let mut short = open(server, "?early_pongs", 4_000);
+        let mut stalled = [(); 40].map(|()| open(server, "", 40_000));
+        for socket in &mut stalled {
+            send(socket, [get()]);
+        }
+        wait_for_waiting_reads(server).await;
+        send(&mut short, [get()]);
+        assert_eq!(replies(&mut short, 1).0, [2]);
+        let closed = r#"connections_closed_total{reason="replies_not_taken"}"#;
+        assert_eq!(metric(server, closed), Some(0));
     });
 }

@@ -24,7 +24,7 @@ use otterkeeper_server::api::zookeeper;
 use otterkeeper_server::driver::{Clock, DiskStatus, Driver, Storage, Transport};
 use otterkeeper_server::internal::plain_peers;
 use otterkeeper_server::storage::identity::DataDir;
-use otterkeeper_tests::process::{self, Socket, metric, temp_folder, wait_until};
+use otterkeeper_tests::process::{self, Request, Socket, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -69,9 +69,12 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
     assert!(limits.contains(&held), "{held} uncommitted");
     send_create(&mut zk, "/zk-0", PENDING as usize);
     for write in 0..3 {
-        let answer = json.ask(create(&format!("/json-{write}"), PENDING as usize));
-        assert_eq!(answer["error"], "THROTTLED_OP", "{answer}");
+        json.request(create(&format!("/json-{write}"), 2 * DATA));
     }
+    let put = Request::new(&server.http, "PUT /api/v1/znodes/http").body([b'x'; 2 * DATA]);
+    let put = thread::spawn(move || put.send().expect("a response").code);
+    let connections = || metric(&server.http, "connections");
+    wait_until("it has arrived", connections, |count| *count == Some(4));
     let held = server.held().pending;
     let limits = PENDING / 2..=PENDING;
     assert!(limits.contains(&held), "{held} pending");
@@ -81,11 +84,11 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
         assert_eq!(many.next_error(), OK, "/many-{write}");
     }
     assert_eq!(zk.next_error(), OK);
+    for write in 0..3 {
+        assert_eq!(json.next_json()["ok"]["path"], format!("/json-{write}"));
+    }
+    assert_eq!(put.join().expect("it ends"), 201);
     wait_until("no write waits", || server.held(), |held| held.pending == 0);
-    assert_eq!(
-        json.ask(create("/json-0", 2 * DATA))["ok"]["path"],
-        "/json-0"
-    );
 }
 
 #[test]

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, otterkeeper, serve_zoo_cfg, temp_folder};
+use otterkeeper_tests::process::{Cluster, otterkeeper, serve_zoo_cfg, temp_folder, wait_until};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Acls, Client, CreateMode, Error, Permission, Stat};
@@ -37,6 +37,15 @@ const PERMISSIONS: [Permission; 5] = [
 
 /// Data, Stat and access control list of each znode.
 pub(super) type Znodes = BTreeMap<String, (Vec<u8>, Stat, Vec<String>)>;
+
+/// Checks that a server without `memory-bytes` limits its tree.
+#[track_caller]
+pub(super) fn assert_default_budget_holds(status: impl Fn() -> String) {
+    wait_until("the default budget holds", status, |status| {
+        let status: Value = serde_json::from_str(status).unwrap_or_default();
+        status["memory"]["enforced"] == true && status["memory"]["tree_limit_bytes"].is_u64()
+    });
+}
 
 pub(super) fn runtime() -> Runtime {
     let runtime = Builder::new_current_thread().enable_all().build();

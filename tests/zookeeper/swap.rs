@@ -110,6 +110,7 @@ fn nothing_is_served_until_the_missing_voter_runs() {
     assert!(importers(&servers).is_empty());
     servers.push(site.start(3));
     assert_eq!(site.znodes(3), ["a", "b"]);
+    super::migration::assert_default_budget_holds(|| site.status(3));
 }
 
 #[test]

@@ -7,6 +7,7 @@ pub mod cow_deque;
 #[doc(hidden)]
 pub mod map;
 pub(crate) mod prefix;
+pub(crate) mod rates;
 pub(crate) mod varint;
 
 pub use otterkeeper_protocol::base::{hash, id, rng, time, words};

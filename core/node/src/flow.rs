@@ -3,13 +3,16 @@
 // See docs/design-rules.md#flow-control.
 
 mod account;
+mod connection;
+mod connections;
+mod facts;
 mod http_limits;
 mod link_queue;
 mod long_requests;
+mod memory;
 mod pause;
 mod pipelines;
-pub(crate) mod rates;
-mod request_length;
+mod reply_size;
 mod send_buffer;
 mod turns;
 pub mod unidentified;
@@ -18,20 +21,20 @@ mod write_line;
 
 use alloc::vec::Vec;
 
-pub use self::account::{AccountId, Accounts, Action, Eviction, Input, Output, Totals};
+pub use self::account::Account;
+pub use self::connection::{
+    Admitted, BEFORE_SESSION_BYTES, Buffered, Connection, Incoming, Policy, TooLong,
+};
+pub use self::connections::{Connections, Totals};
+pub use self::facts::{Host, Socket};
 pub use self::http_limits::{HttpLimits, HttpRefusal, HttpRequests};
-pub use self::link_queue::{LinkQueue, is_bulk};
-pub use self::long_requests::LongRequests;
-pub use self::pause::{Liveness, Paused};
-pub use self::pipelines::Pipelines;
-pub use self::request_length::{BEFORE_SESSION_BYTES, LengthCheck, check_length};
-pub use self::send_buffer::SendBuffer;
+pub use self::link_queue::LinkQueue;
+pub use self::memory::{Eviction, Input, Output};
+pub use self::reply_size::ReplySize;
 pub use self::turns::Turns;
-pub(crate) use self::window::read_bytes;
-pub use self::window::{NAME_BYTES, Window, reply_bytes};
-pub use self::write_line::{Room, Turn, WriteLine};
 use crate::base::id::NodeId;
 use crate::config::{Flaw, MAX_REQUEST_BYTES, NodeConfig, SHORT_REQUEST_BYTES};
+pub use crate::node::read_size::NAME_BYTES;
 
 /// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as
 /// cursors.
@@ -39,10 +42,6 @@ pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
 
 /// The default of the setting `unsent-bytes`.
 pub const UNSENT_BYTES: usize = 64 << 20;
-
-/// How many connections a step wakes at once. Further ones take [`Turns`] in portions of this size,
-/// so that heartbeats go out between them. Each costs about 10 µs.
-pub const WAKE_PORTION: usize = 512;
 
 /// The byte limits of a node's flow control, all derived from its settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,6 +52,8 @@ pub struct Limits {
     /// Requests and replies count as large from this size on. The limit on their number covers
     /// smaller ones.
     pub large: usize,
+    /// What a connection may read at once without taking a turn.
+    pub free_read: usize,
     /// The longest request that does not trigger a warning to the peers.
     pub short: usize,
     /// The longest request until a client has logged in, if it must. A Kerberos token fits.
@@ -88,6 +89,7 @@ impl Limits {
         Self {
             step: append,
             large: append / 256,
+            free_read: append / 64,
             short: SHORT_REQUEST_BYTES as usize,
             before_login: append / 8,
             // Requests and replies together stay below `unsent`, so that large reads alone never
@@ -132,6 +134,13 @@ impl Limits {
         flaw.is(self.flaw)
     }
 
+    /// The memory for the buffers of waiting HTTP requests, which is one share of the budget.
+    #[must_use]
+    pub fn http_waiting_bytes(&self) -> usize {
+        self.allowance
+            .map_or(usize::MAX, |allowance| allowance.saturating_mul(4))
+    }
+
     /// The bytes that may be queued for each of this many peers, in addition to the longest
     /// message. The peers split an eighth of the buffers' share, which clients cannot use.
     #[must_use]
@@ -140,16 +149,6 @@ impl Limits {
         let least = self.bulk_queue / 4 + self.step;
         let share = self.allowance.map(|allowance| allowance / 2 / peers.max(1));
         share.map_or(usize::MAX, |share| share.max(least))
-    }
-
-    /// The turns that connections take for large requests and replies.
-    #[must_use]
-    pub fn turns<K: Ord + Copy, T>(&self) -> Turns<K, T> {
-        Turns::new(if !self.has_planted_bug(Flaw::NoTurns) {
-            self.step
-        } else {
-            usize::MAX
-        })
     }
 }
 

@@ -34,14 +34,14 @@ pub mod service;
 // The encodings of all of these.
 pub mod wire;
 
+// One member of a cluster, which joins Raft and the service.
+pub mod node;
+
 // Windows, queues and budgets, which the server and the simulator put around a node.
 #[doc(hidden)]
 pub mod flow;
 
-// One member of a cluster, which joins Raft and the service.
-pub mod node;
-
-// A disk for it, in memory.
+// A disk for a node, in memory.
 pub mod store;
 
 // Which cluster a server belongs to, and what it may serve.

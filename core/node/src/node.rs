@@ -16,6 +16,7 @@ mod io;
 mod leader;
 mod listing;
 mod outage;
+pub(crate) mod read_size;
 pub(crate) mod replica;
 pub(crate) mod snapshots;
 pub(crate) mod transfers;

@@ -305,12 +305,15 @@ fn znodes(api: &mut Document) {
             "header",
             "If-None-Match",
             string,
-            "With `wait`: the ETag of an earlier response.",
+            "The ETags of earlier responses.",
         )
         .json::<Znode>(found)
         .raw(found, BYTES)
         .reply_header(200, "ETag")
-        .empty((304, "The time of `wait` has passed without a change."))
+        .empty((
+            304,
+            "The znode has one of these ETags, even after the time of `wait`.",
+        ))
         .errors(&[NO_ZNODE]);
     let matches = "Write only if the znode has this ETag or version; `*` matches any.";
     let is_absent = "`*`: write only if the znode does not exist.";

@@ -3,7 +3,6 @@
 //! go to the disk thread, messages to the links, replies to the connections. The driver itself
 //! handles no encodings, sockets or membership.
 
-mod account;
 mod activity;
 pub(crate) mod budget;
 mod builder;
@@ -16,9 +15,7 @@ mod disk_status;
 mod farewell;
 mod flow;
 mod handle;
-mod ledger;
 mod limits;
-mod pause;
 mod traits;
 
 use core::cell::OnceCell;
@@ -31,7 +28,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
+use otterkeeper_node::base::id::{Index, NodeId, SaveId, Term, WriteId};
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note, SnapshotStage};
@@ -49,9 +46,7 @@ pub(crate) use self::limits::{NO_LIMIT, shown_limit};
 pub use self::traits::{ClientSink, PeerProbe, Storage, Transport};
 pub use crate::os::clock::Clock;
 
-pub(crate) use self::account::{Account, describe_eviction};
 pub(crate) use self::handle::Reading;
-pub(crate) use self::pause::PauseTimer;
 pub(crate) use self::traits::{Encoder, ListingEncoder};
 
 use self::builder::Builder;
@@ -76,8 +71,6 @@ pub struct Driver<S, N> {
     clock: Clock,
     inputs: Vec<NodeInput>,
     outputs: Vec<NodeOutput>,
-    /// Connections whose sinks received output in the current step.
-    unflushed: Vec<ConnId>,
     /// Absent if its thread could not be started. The node then builds all replies itself.
     builder: Option<Builder>,
     /// The last write and the last snapshot part that the node knows to be durable.
@@ -112,7 +105,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         let commit = node.view().commit();
         let builder = Builder::start(Arc::clone(&disk)).ok();
         let handle = NodeHandle::new(node, clock, connections, disk);
-        let long = u32::try_from(handle.flow().step).unwrap_or(u32::MAX);
+        let long = u32::try_from(handle.flow_limits().step).unwrap_or(u32::MAX);
         let defers = builder.as_ref().map(|_| NodeInput::DeferRepliesFrom(long));
         let driver = Self {
             handle: handle.clone(),
@@ -121,7 +114,6 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             clock,
             inputs: defers.into_iter().collect(),
             outputs: Vec::new(),
-            unflushed: Vec::new(),
             builder,
             written: WriteId(0),
             saved: SaveId(0),
@@ -144,6 +136,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
     pub async fn run(mut self) -> Result<Infallible, String> {
         let mut timer = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
         let disk = Arc::clone(&self.handle.shared.disk);
+        tokio::task::spawn_local(flow::renew_portions(self.handle.flow().clone()));
         let mut polled = Instant::now();
         let mut last_step = self.clock.now();
         loop {
@@ -176,9 +169,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             last_step = now;
             self.step(now);
             self.carry_out()?;
-            self.handle.resume_writes(now);
-            self.handle.resume_backlogs();
-            self.handle.enforce_accounts(now);
+            self.resume_connections(now);
             self.time_commits();
             self.log_role();
             self.handle
@@ -218,6 +209,12 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         shared.flight.look(node.view());
     }
 
+    fn resume_connections(&self, now: Time) {
+        let has_taken_all = self.handle.shared.queues.borrow().clients.is_empty();
+        self.handle
+            .with_view(|view| self.handle.flow().end_step(view, now, has_taken_all));
+    }
+
     /// When the step after the one at `last` is due, and how long the driver can sleep.
     fn next_step(&self, last: Time) -> (Time, Duration) {
         let queues = self.handle.shared.queues.borrow();
@@ -226,8 +223,8 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         let now = self.clock.now();
         let mut deadline = self.handle.shared.node.borrow().deadline();
-        deadline = deadline.min(self.handle.shared.ledger.borrow().accounts.deadline());
-        if !queues.touched.is_empty() {
+        deadline = deadline.min(self.handle.flow().deadline());
+        if !queues.touched.is_empty() || self.handle.flow().has_touched() {
             deadline = deadline.min(now + TOUCH_EVERY);
         }
         let wait = Duration::from_micros(deadline.since(now).0);
@@ -272,6 +269,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             }
             self.inputs.push(NodeInput::Touched { conns });
         }
+        self.handle.flow().begin_step(&mut self.inputs);
         self.handle.count(|counters| {
             counters.steps += 1;
             counters.received += peers as u64;
@@ -286,7 +284,6 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             shared,
             clients: &mut shared.clients.borrow_mut(),
             builder: self.builder.as_ref(),
-            unflushed: &mut self.unflushed,
             now: OnceCell::new(),
         };
         delivery.take_built();
@@ -353,7 +350,6 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         self.storage.flush();
         self.network.transmit();
-        delivery.flush();
         shared.counters.set(counters);
         Ok(())
     }
@@ -380,7 +376,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         let present = (view.role(), view.term(), view.leader());
         if self.logged != Some(present) {
             self.logged = Some(present);
-            self.handle.shared.pipelines.forget_latency();
+            self.handle.flow().forget_latency();
             let (role, term, leader) = present;
             let changes = &self.handle.shared.changes;
             let reason = changes.borrow_mut().settle(role, term, leader).reason();
@@ -416,7 +412,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         self.configuration = configuration.clone();
         drop(node);
-        self.handle.shared.pipelines.forget_latency();
+        self.handle.flow().forget_latency();
         self.network.set_members(&self.configuration);
     }
 }

@@ -34,7 +34,7 @@ use std::rc::{Rc, Weak};
 use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::flow::{Limits, is_bulk};
+use otterkeeper_node::flow::Limits;
 #[doc(hidden)]
 pub use otterkeeper_node::lifecycle::KEEP_ONE_CLUSTER;
 use otterkeeper_node::lifecycle::{Addresses, Input, Process, Uid};
@@ -333,7 +333,7 @@ impl Peer {
 }
 
 const fn lane_of(message: &PeerMessage) -> LaneKind {
-    if is_bulk(message) {
+    if message.is_bulk() {
         LaneKind::Bulk
     } else {
         LaneKind::Control

@@ -101,6 +101,22 @@ impl Desk {
         output
     }
 
+    /// Follows a runbook of `security.md`, and compares its output. Any member may lead.
+    #[track_caller]
+    fn follow(&self, section: &str) {
+        let script = blocks("docs/security.md", section).join("\n");
+        let printed = self.run(&format!("exec 2>&1\n{script}"));
+        let page = Page::read(&root().join("docs/security.md")).expect("the page exists");
+        let shown = page.section(section).blocks().into_iter();
+        let shown = shown.filter(|block| block.language == "text");
+        let shown = Vec::from_iter(shown.map(|block| readdress(&block.text, &self.hosts)));
+        let lines = |text: &str| {
+            let line = |line: &str| line.rsplit(" is the ").next().map(String::from);
+            Vec::from_iter(text.lines().filter(|line| !line.is_empty()).map(line))
+        };
+        assert_eq!(lines(&printed), lines(&shown.join("\n")));
+    }
+
     #[track_caller]
     fn refuses(&self, script: &str, why: &str) {
         let (has_succeeded, output) = self.attempt(script);
@@ -145,7 +161,7 @@ fn a_cluster_is_set_up_and_gets_a_team() {
         "tar -cC cluster/keeper2 . | ssh root@keeper1 /usr/share/otterkeeper/bin/install-member",
         "already has a data directory",
     );
-    desk.run(&blocks("docs/security.md", "give-a-team-its-own-subtree").join("\n"));
+    desk.follow("give-a-team-its-own-subtree");
     let team =
         "--tls-cert cluster/operator/payments.pem --tls-key cluster/operator/payments-key.pem";
     for command in [
@@ -172,7 +188,7 @@ fn the_ca_is_replaced_and_a_machine_is_added_afterwards() {
         return;
     };
     desk.run("cp cluster/operator/authority.pem old.pem");
-    desk.run(&blocks("docs/security.md", "replacing-the-ca").join("\n"));
+    desk.follow("replacing-the-ca");
     desk.refuses(
         &format!("{ENV}; otterkeeper cluster status --tls-ca old.pem"),
         "certificate",

@@ -30,11 +30,11 @@ const ROOMS: &[(&str, &str)] = &[
     // The encodings of all of these.
     ("wire::message", "base raft::message raft::storage"),
     ("wire", "base config request members raft::message raft::storage service"),
-    // Flow control around a node.
-    ("flow", "base config request raft::message service::tree wire::message"),
     // One member of a cluster, the only place where Raft and the service meet.
-    ("node", "base config request members raft service wire flow internal::RequestKind internal::RequestKinds"),
-    // A disk for it, in memory.
+    ("node", "base config request members raft service wire internal::RequestKind internal::RequestKinds"),
+    // Flow control around a node. It sees the node through the view.
+    ("flow", "base config request raft::message service wire::message node"),
+    // A disk for a node, in memory.
     ("store", "base raft::message node"),
     // Which cluster a server belongs to. It sees its node through the view.
     ("lifecycle", "base config members raft::halt node"),

@@ -1,14 +1,19 @@
 //! What scripts rely on: fresh reads, conditions, long polls and registrations that expire.
 
+use core::time::Duration;
 use std::io::Write;
 use std::net::TcpStream;
 use std::thread::scope;
 
+use otterkeeper_client::{Client, ConnectOptions};
 use otterkeeper_tests::process::{
     Cluster, Reply, Request, metric, otterkeeper, wait_for_success, wait_until,
 };
 
+use tokio::time::timeout;
+
 use super::{ask, check};
+use crate::server::guards::run;
 
 /// One member's znodes.
 #[derive(Clone, Copy)]
@@ -276,5 +281,93 @@ fn a_registration_expires_and_never_becomes_permanent() {
     assert_eq!(
         (&rest["znodes"], &rest["more"]),
         (&serde_json::json!([]), &false.into())
+    );
+}
+
+#[test]
+fn a_renewal_wakes_no_poll_and_no_reader_of_the_group() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    let renew = |address, code| {
+        znodes.send("PUT /web/a__party__?parents&ttl=1h", "", address, code);
+    };
+    let change = |address| {
+        (0..20).for_each(|_| renew("old", 200));
+        renew(address, 200);
+    };
+    renew("old", 201);
+    let page = znodes.send("GET /web?children&data", "", "", 200);
+    let known = condition("If-None-Match", &page);
+    renew("old", 200);
+    znodes.send("GET /web?children&data", &known, "", 304);
+    let page = znodes.poll("/web?children&data", &known, 200, || change("new"));
+    assert_eq!(page.json()["znodes"][0]["data"]["text"], "new");
+    renew("old", 200);
+    let known = condition(
+        "If-None-Match",
+        &znodes.send("GET /web/a__party__", "", "", 200),
+    );
+    let one = znodes.poll("/web/a__party__?raw", &known, 200, || {
+        // Once this read is answered, so is the poll's first one, which was confirmed before.
+        znodes.send("GET /web", "", "", 200);
+        change("newer");
+    });
+    assert_eq!(one.body, "newer");
+
+    renew("old", 200);
+    run(async {
+        let client = Client::connect(ConnectOptions::new([znodes.0])).await;
+        let mut group = client.unwrap().members("/web");
+        assert_eq!(group.next().await.unwrap()[0].data, "old");
+        for _ in 0..20 {
+            renew("old", 200);
+            let woken = timeout(Duration::from_millis(10), group.next()).await;
+            assert!(woken.is_err());
+        }
+        renew("new", 200);
+        assert_eq!(group.next().await.unwrap()[0].data, "new");
+    });
+}
+
+#[test]
+fn conditions_accept_lists_and_the_tags_of_proxies() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    znodes.send("PUT /a", "If-Match: \"none\"", "", 201);
+    znodes.send("PUT /a", "If-Match: \"none\"", "", 412);
+    for form in ["\"TAG\"", "W/\"TAG\"", "\"TAG-gzip\"", "\"m1\", \"TAG\""] {
+        let tag = condition("", &znodes.send("GET /a", "", "", 200));
+        let tags = form.replace("TAG", tag.trim_matches([':', ' ', '"']));
+        let (known, wanted) = (
+            format!("If-None-Match: {tags}"),
+            format!("If-Match: {tags}"),
+        );
+        znodes.send("GET /a", &known, "", 304);
+        let changed = znodes.poll("/a?raw", &known, 200, || {
+            znodes.send("PUT /a", &wanted, form, 200);
+        });
+        assert_eq!(changed.body, form);
+        znodes.send("PUT /a", &wanted, "", 412);
+        znodes.send("DELETE /a", &wanted, "", 412);
+    }
+    znodes.send("GET /a", "If-None-Match: *", "", 304);
+    znodes.poll("/a?raw", "If-None-Match: *", 404, || {
+        znodes.send("DELETE /a", "If-Match: \"1\", \"4\"", "", 204);
+    });
+    let unquoted = znodes.send("GET /a?wait=1s", "If-None-Match: m7", "", 400);
+    assert!(unquoted.body.contains("quotes"));
+}
+
+#[test]
+fn a_missing_login_is_asked_for() {
+    let cluster = Cluster::start_with(1, &["--enforce-auth=digest"]);
+    let read = Request::new(&cluster.member(0).http, "GET /api/v1/znodes/a");
+    let reply = read.send().unwrap();
+    assert_eq!(reply.code, 401);
+    assert!(
+        reply
+            .head
+            .to_lowercase()
+            .contains("www-authenticate: basic")
     );
 }

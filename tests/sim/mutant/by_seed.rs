@@ -111,6 +111,7 @@ const UNDER_LOAD: Hunts<Workload> = &[
     (Flaw::SentBytesKept, Workload::Watchers, Property::MemoryWithinLimits),
     (Flaw::WaitingClientExpires, Workload::Pipelines, Property::LoadHarmsNoOne),
     (Flaw::ClosesReadersOnFullLink, Workload::SlowLink, Property::LoadHarmsNoOne),
+    (Flaw::HeldRepliesNotCounted, Workload::Rereaders, Property::MemoryWithinLimits),
 ];
 
 #[rustfmt::skip] // One line a bug.

@@ -288,6 +288,7 @@ fn one_command_waits_switches_and_reports() {
     let report = command.log();
     assert!(report.contains("zxid 0x100000001, "), "{report}");
     wait_for_success(&["set", "/last", "written", "--server", &site.http]);
+    super::assert_default_budget_holds(|| http(&site.http, "GET", "/api/v1/status").unwrap().1);
     assert!(site.take_over("60s").ends().success(), "it can be repeated");
 }
 

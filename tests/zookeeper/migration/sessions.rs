@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use otterkeeper_rig::wire::{Jute, Wire};
-use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success};
+use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_for_success};
 
 /// The owner of `/alive/session` in the files of ZooKeeper 3.9.5, and the password that Java
 /// computes for it.
@@ -34,6 +34,12 @@ fn a_session_survives_the_import_and_a_crash_but_not_a_restore() {
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files/3.9.5");
     let mut cluster = Cluster::prepare(1, &[TOKEN]);
     start(&mut cluster, &["import-zookeeper"], &files);
+    let status = || {
+        http(&cluster.member(0).http, "GET", "/api/v1/status")
+            .unwrap()
+            .1
+    };
+    super::assert_default_budget_holds(status);
     assert!(!resumes(&cluster, &[0; 16]));
     assert!(resumes(&cluster, &PASSWORD));
 

@@ -319,6 +319,8 @@ bugs! {
     LateWritesRun = "late-writes-run",
     /// A restarted member answers a write without a session with an earlier process's result.
     EarlierProcessAnswers = "earlier-process-answers",
+    /// Small replies are built although they must wait behind events, and nothing counts them.
+    HeldRepliesNotCounted = "held-replies-not-counted",
 }
 
 impl Flaw {

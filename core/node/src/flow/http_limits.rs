@@ -1,12 +1,12 @@
 //! The client limits for HTTP requests to znodes and exports, on all ports together. A request
-//! counts while it is in progress, and apart from sessions.
+//! counts while it is in progress, and apart from sessions. Long polls may use only a part of each
+//! limit, so that they never lock out the writes that they wait for.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use core::net::IpAddr;
 
-use super::Limits;
-use super::rates::Rates;
+use crate::base::rates::Rates;
 use crate::base::time::Time;
 
 /// The settings that limit clients.
@@ -18,6 +18,10 @@ pub struct HttpLimits {
     pub per_address: usize,
     /// Requests per second from one sender; 0 means any number.
     pub per_second: u32,
+    /// The memory for the buffers of all requests that wait.
+    pub waiting_bytes: usize,
+    /// The open files that clients may use.
+    pub files: usize,
 }
 
 /// The limit that a request would exceed.
@@ -29,6 +33,10 @@ pub enum HttpRefusal {
     PerAddress,
     /// [`HttpLimits::per_second`].
     PerSecond,
+    /// [`HttpLimits::waiting_bytes`].
+    WaitingBytes,
+    /// [`HttpLimits::files`].
+    Files,
 }
 
 /// Whose requests count towards one rate: as in a session, a certificate's name or else an address.
@@ -38,13 +46,66 @@ enum Sender {
     Address(IpAddr),
 }
 
+impl HttpLimits {
+    /// The part that long polls may use: three quarters.
+    fn for_polls(self) -> Self {
+        let part = |limit: usize| (limit - limit.div_ceil(4)).max(1);
+        Self {
+            in_progress: part(self.in_progress),
+            per_address: part(self.per_address),
+            waiting_bytes: part(self.waiting_bytes),
+            files: part(self.files),
+            ..self
+        }
+    }
+}
+
+/// What some requests use.
+#[derive(Default)]
+struct Usage {
+    in_progress: usize,
+    by_address: BTreeMap<IpAddr, usize>,
+    waiting_bytes: usize,
+}
+
+impl Usage {
+    fn check(&self, address: IpAddr, limits: HttpLimits) -> Result<(), HttpRefusal> {
+        if self.in_progress >= limits.in_progress {
+            Err(HttpRefusal::InProgress)
+        } else if self.by_address.get(&address).copied().unwrap_or(0) >= limits.per_address {
+            Err(HttpRefusal::PerAddress)
+        } else {
+            Ok(())
+        }
+    }
+
+    const fn check_bytes(&self, bytes: usize, limits: HttpLimits) -> Result<(), HttpRefusal> {
+        if self.waiting_bytes + bytes > limits.waiting_bytes {
+            return Err(HttpRefusal::WaitingBytes);
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, address: IpAddr) {
+        *self.by_address.entry(address).or_default() += 1;
+        self.in_progress += 1;
+    }
+
+    fn remove(&mut self, address: IpAddr) {
+        self.in_progress -= 1;
+        if let Some(count @ 2..) = self.by_address.remove(&address) {
+            self.by_address.insert(address, count - 1);
+        }
+    }
+}
+
 /// The requests in progress.
 #[derive(Default)]
 pub struct HttpRequests {
-    in_progress: usize,
-    by_address: BTreeMap<IpAddr, usize>,
+    all: Usage,
+    /// Those among them that wait for a change.
+    polls: Usage,
     rates: Rates<Sender>,
-    waiting_bytes: usize,
 }
 
 impl HttpRequests {
@@ -59,45 +120,62 @@ impl HttpRequests {
         limits: HttpLimits,
         now: Time,
     ) -> Result<(), HttpRefusal> {
-        if self.in_progress >= limits.in_progress {
-            return Err(HttpRefusal::InProgress);
-        }
-        if self.by_address.get(&address).copied().unwrap_or(0) >= limits.per_address {
-            return Err(HttpRefusal::PerAddress);
-        }
+        self.all.check(address, limits)?;
         let sender = subject.map_or(Sender::Address(address), Sender::Certificate);
         if limits.per_second > 0 && !self.rates.take(&sender, limits.per_second, now) {
             return Err(HttpRefusal::PerSecond);
         }
-        *self.by_address.entry(address).or_default() += 1;
-        self.in_progress += 1;
+        self.all.add(address);
         Ok(())
     }
 
     /// An admitted request from this address has ended.
     pub fn finish(&mut self, address: IpAddr) {
-        self.in_progress -= 1;
-        if let Some(count @ 2..) = self.by_address.remove(&address) {
-            self.by_address.insert(address, count - 1);
-        }
+        self.all.remove(address);
     }
 
     /// Reserves buffers of this size for a connection that waits for its body, its client or
-    /// memory. Returns false if the budget has no room.
-    pub fn start_waiting(&mut self, bytes: usize, limits: &Limits) -> bool {
-        let total = self.waiting_bytes + bytes;
-        // Four times the allowance is one share of the budget.
-        let fits = limits
-            .allowance
-            .is_none_or(|allowance| total.div_ceil(4) <= allowance);
-        if fits {
-            self.waiting_bytes = total;
-        }
-        fits
+    /// memory.
+    ///
+    /// # Errors
+    /// If the budget has no room.
+    pub fn start_waiting(&mut self, bytes: usize, limits: HttpLimits) -> Result<(), HttpRefusal> {
+        self.all.check_bytes(bytes, limits)?;
+        self.all.waiting_bytes += bytes;
+        Ok(())
     }
 
     /// Releases the buffers that `start_waiting` reserved.
     pub const fn stop_waiting(&mut self, bytes: usize) {
-        self.waiting_bytes -= bytes;
+        self.all.waiting_bytes -= bytes;
+    }
+
+    /// Lets an admitted request with buffers of this size wait for a change.
+    ///
+    /// # Errors
+    /// If polls have used their part of a limit.
+    pub fn start_poll(
+        &mut self,
+        address: IpAddr,
+        bytes: usize,
+        limits: HttpLimits,
+    ) -> Result<(), HttpRefusal> {
+        let part = limits.for_polls();
+        self.polls.check(address, part)?;
+        self.polls.check_bytes(bytes, part)?;
+        if self.polls.in_progress >= part.files {
+            return Err(HttpRefusal::Files);
+        }
+        self.start_waiting(bytes, limits)?;
+        self.polls.add(address);
+        self.polls.waiting_bytes += bytes;
+        Ok(())
+    }
+
+    /// Releases what `start_poll` reserved.
+    pub fn stop_poll(&mut self, address: IpAddr, bytes: usize) {
+        self.stop_waiting(bytes);
+        self.polls.remove(address);
+        self.polls.waiting_bytes -= bytes;
     }
 }

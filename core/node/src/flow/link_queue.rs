@@ -2,26 +2,6 @@
 
 use alloc::collections::VecDeque;
 
-use crate::raft::message::Message as RaftMessage;
-use crate::wire::message::PeerMessage;
-
-/// Whether a message uses the bulk connection. The control connection carries the messages that
-/// must never queue behind data.
-#[must_use]
-pub const fn is_bulk(message: &PeerMessage) -> bool {
-    match message {
-        PeerMessage::Forward { .. } => true,
-        PeerMessage::Raft(message) => matches!(
-            message,
-            RaftMessage::Append { .. }
-                | RaftMessage::Appended { .. }
-                | RaftMessage::Rejected { .. }
-                | RaftMessage::SnapshotPart { .. }
-        ),
-        _ => false,
-    }
-}
-
 /// Messages with their lengths, oldest first.
 pub struct LinkQueue<T> {
     messages: VecDeque<(T, usize)>,

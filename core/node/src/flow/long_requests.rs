@@ -9,14 +9,19 @@ const WARN_EVERY: Span = Span::from_ms(1_000);
 
 /// The warnings of one member.
 #[derive(Default)]
-pub struct LongRequests {
+pub(super) struct LongRequests {
     next_warning: Time,
 }
 
 impl LongRequests {
     /// Whether the node must be sent `NodeInput::LongRequest`, now that a request has `bytes` so
     /// far.
-    pub fn warns(&mut self, bytes: usize, limits: &Limits, now: impl FnOnce() -> Time) -> bool {
+    pub(super) fn warns(
+        &mut self,
+        bytes: usize,
+        limits: &Limits,
+        now: impl FnOnce() -> Time,
+    ) -> bool {
         if bytes <= limits.short {
             return false;
         }

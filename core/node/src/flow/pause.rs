@@ -10,32 +10,31 @@ use crate::config::Flaw;
 
 /// What the driver knows about a connection that it does not read from.
 #[derive(Clone, Copy)]
-pub struct Paused {
+pub(super) struct Paused {
     /// Whether the client has closed or reset the connection.
-    pub is_closed: bool,
+    pub(super) is_closed: bool,
     /// Whether output is waiting for the client.
-    pub has_backlog: bool,
+    pub(super) has_backlog: bool,
     /// The bytes that have arrived in the socket.
-    pub unread: usize,
+    pub(super) unread: usize,
 }
 
 /// The liveness check of one connection.
 #[derive(Default)]
-pub struct Liveness {
+pub(super) struct Liveness {
     unread: usize,
 }
 
 impl Liveness {
     /// How often the driver checks a paused connection whose session has this timeout. That is well
     /// within a lease, and rare enough for a large number of waiting connections.
-    #[must_use]
-    pub const fn interval(timeout: Span) -> Span {
+    pub(super) const fn interval(timeout: Span) -> Span {
         Span(timeout.0 / 8)
     }
 
     /// Whether the client counts as alive. Without a backlog, it is waiting for the server,
     /// whichever window is full. With one, the server is waiting for the client, which must ping.
-    pub fn check(&mut self, paused: Paused, limits: &Limits) -> bool {
+    pub(super) fn check(&mut self, paused: Paused, limits: &Limits) -> bool {
         let before = mem::replace(&mut self.unread, paused.unread);
         // A client that piles up requests and reads nothing does not keep its locks that way.
         let has_pinged = paused.unread > before && paused.unread <= limits.socket;

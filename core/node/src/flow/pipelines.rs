@@ -16,7 +16,7 @@ const REQUESTS_PER_MS: u64 = 500;
 
 /// The budget of one member.
 #[derive(Default)]
-pub struct Pipelines {
+pub(super) struct Pipelines {
     /// The number of connections that have reached [`MIN_DEPTH`].
     deep: Cell<u64>,
     /// The minimum, because an average includes queueing and would grow with the budget.
@@ -32,13 +32,13 @@ impl Pipelines {
     }
 
     /// Records how long a successful write took.
-    pub fn record_write(&self, latency: Duration) {
+    pub(super) fn record_write(&self, latency: Duration) {
         let fastest = self.fastest_write.get().unwrap_or(latency);
         self.fastest_write.set(Some(fastest.min(latency)));
     }
 
     /// Starts over, because a new leader or new members may be farther away.
-    pub fn forget_latency(&self) {
+    pub(super) fn forget_latency(&self) {
         self.fastest_write.set(None);
     }
 

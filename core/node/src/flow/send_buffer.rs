@@ -8,9 +8,9 @@ use crate::config::Flaw;
 
 /// The output for one socket, and how much of it has been written.
 #[derive(Default)]
-pub struct SendBuffer {
+pub(super) struct SendBuffer {
     /// New output is appended here.
-    pub bytes: Vec<u8>,
+    pub(super) bytes: Vec<u8>,
     taken: usize,
     /// Whether the last write to the socket would have blocked.
     is_blocked: bool,
@@ -22,40 +22,37 @@ pub struct SendBuffer {
 
 impl SendBuffer {
     /// The bytes that have not been written to the socket.
-    #[must_use]
-    pub fn unsent(&self) -> &[u8] {
+    pub(super) fn unsent(&self) -> &[u8] {
         &self.bytes[self.taken..]
     }
 
     /// Whether these bytes have been delayed. The node checked the session's lease when it produced
     /// them, so that check may be stale.
-    #[must_use]
-    pub const fn is_backlog(&self) -> bool {
+    pub(super) const fn is_backlog(&self) -> bool {
         self.was_blocked || self.is_postponed
     }
 
     /// Whether these bytes have waited for the client. Otherwise, room in the socket does not show
     /// that it is alive.
-    #[must_use]
-    pub const fn was_blocked(&self) -> bool {
+    pub(super) const fn was_blocked(&self) -> bool {
         self.was_blocked
     }
 
     /// These bytes wait while the server writes to other connections.
-    pub const fn postpone(&mut self) {
+    pub(super) const fn postpone(&mut self) {
         self.is_postponed = true;
     }
 
     /// Records that the socket accepted some bytes. Returns whether that proves the client alive:
     /// only a client that reads frees space in a full socket.
-    pub fn took(&mut self, length: usize, limits: &Limits) -> bool {
+    pub(super) fn took(&mut self, length: usize, limits: &Limits) -> bool {
         self.taken += length;
         mem::take(&mut self.is_blocked) && !limits.has_planted_bug(Flaw::BusyReaderExpires)
     }
 
     /// Records that the socket is full. Frees the bytes already written, because the client may
     /// never catch up completely.
-    pub fn block(&mut self, limits: &Limits) {
+    pub(super) fn block(&mut self, limits: &Limits) {
         (self.is_blocked, self.was_blocked) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
         if is_worth_it && !limits.has_planted_bug(Flaw::SentBytesKept) {
@@ -71,8 +68,13 @@ impl SendBuffer {
         }
     }
 
+    /// Whether everything has been written.
+    pub(super) const fn is_written(&self) -> bool {
+        self.taken == self.bytes.len()
+    }
+
     /// Empties the buffer, and keeps its memory.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.bytes.clear();
         (self.taken, self.was_blocked, self.is_postponed) = (0, false, false);
     }

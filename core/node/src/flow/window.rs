@@ -3,23 +3,17 @@
 
 use alloc::collections::VecDeque;
 use alloc::rc::Rc;
+use core::mem;
 
 use super::pipelines::{Pipeline, Pipelines};
 use super::{Limits, Output};
-use crate::request::{Read, ReadKind, Request};
-use crate::service::tree::Tree;
+use crate::config::Flaw;
 
 /// Limit on requests without a reply.
 const UNANSWERED: u64 = 1_000;
-/// The cost of one name in a list, in bytes of data that take equally long to send.
-pub const NAME_BYTES: usize = 64;
-/// What one result of a multi-read costs in addition to its data or names.
-const RESULT_BYTES: usize = 128;
-/// How many names are sampled to estimate the name length in a list.
-const SAMPLED_NAMES: usize = 8;
 
 /// The requests of one connection, and their replies.
-pub struct Window {
+pub(super) struct Window {
     limits: Limits,
     pipeline: Pipeline,
     asked: u64,
@@ -29,6 +23,8 @@ pub struct Window {
     /// The sums of those lengths.
     requests: usize,
     expected: usize,
+    /// The expected bytes of the latest small replies. They join `large` once they add up.
+    small: usize,
     /// The unsent bytes of replies, as if they were sent before all events.
     replies: usize,
     /// The number of the last long request, and the greatest length among those without a reply.
@@ -39,8 +35,7 @@ pub struct Window {
 
 impl Window {
     /// The window of a new connection to the member that has these pipelines.
-    #[must_use]
-    pub fn new(limits: Limits, pipelines: &Rc<Pipelines>) -> Self {
+    pub(super) fn new(limits: Limits, pipelines: &Rc<Pipelines>) -> Self {
         Self {
             limits,
             pipeline: pipelines.open(),
@@ -49,6 +44,7 @@ impl Window {
             large: VecDeque::new(),
             requests: 0,
             expected: 0,
+            small: 0,
             replies: 0,
             longest: (0, 0),
             longest_reply: 0,
@@ -56,19 +52,23 @@ impl Window {
     }
 
     /// The limits that the window was made with.
-    #[must_use]
-    pub const fn limits(&self) -> &Limits {
+    pub(super) const fn limits(&self) -> &Limits {
         &self.limits
     }
 
     /// Counts a request of this length, whose reply is expected to have `reply_bytes`.
-    pub fn ask(&mut self, length: usize, reply_bytes: Option<usize>) {
+    pub(super) fn ask(&mut self, length: usize, reply_bytes: Option<usize>) {
         self.asked += 1;
         let expected = self.expects(reply_bytes);
         if length >= self.limits.large {
             self.longest = (self.asked, self.longest_write().max(length));
         }
-        if length + expected >= self.limits.large {
+        if self.limits.has_planted_bug(Flaw::HeldRepliesNotCounted) {
+            self.small = 0;
+        }
+        self.small += expected;
+        if length + self.small >= self.limits.large {
+            let expected = mem::take(&mut self.small);
             self.large.push_back((self.asked, length, expected));
             self.requests += length;
             self.expected += expected;
@@ -77,8 +77,7 @@ impl Window {
 
     /// The bytes to expect for a reply that would have `reply_bytes` now. A read may return what an
     /// earlier request is about to write.
-    #[must_use]
-    pub fn expects(&self, reply_bytes: Option<usize>) -> usize {
+    pub(super) fn expects(&self, reply_bytes: Option<usize>) -> usize {
         reply_bytes.map_or(0, |bytes| bytes.max(self.longest_write()))
     }
 
@@ -91,10 +90,13 @@ impl Window {
     }
 
     /// Counts the reply to the oldest request, which has this length.
-    pub fn answer(&mut self, length: usize) {
+    pub(super) fn answer(&mut self, length: usize) {
         self.longest_reply = self.longest_reply.max(length);
         self.answered = self.asked.min(self.answered + 1);
         self.replies += length;
+        if self.answered == self.asked {
+            self.small = 0;
+        }
         if let Some((_, length, expected)) = self
             .large
             .pop_front_if(|request| request.0 <= self.answered)
@@ -105,13 +107,12 @@ impl Window {
     }
 
     /// Records that the socket accepted this much output.
-    pub const fn took(&mut self, length: usize) {
+    pub(super) const fn took(&mut self, length: usize) {
         self.replies = self.replies.saturating_sub(length);
     }
 
     /// What the connection holds and expects, if this much is unsent.
-    #[must_use]
-    pub fn output(&self, unsent: usize) -> Output {
+    pub(super) fn output(&self, unsent: usize) -> Output {
         let replies = self.replies.min(unsent);
         Output {
             replies,
@@ -122,106 +123,43 @@ impl Window {
     }
 
     /// Records that all output has been sent.
-    pub const fn drained(&mut self) {
+    pub(super) const fn drained(&mut self) {
         self.longest_reply = 0;
     }
 
     /// The number of requests so far.
-    #[must_use]
-    pub const fn asked(&self) -> u64 {
+    pub(super) const fn asked(&self) -> u64 {
         self.asked
     }
 
-    /// The number of replies so far.
-    #[must_use]
-    pub const fn answered(&self) -> u64 {
-        self.answered
-    }
-
     /// How many requests have no reply yet.
-    #[must_use]
-    pub const fn unanswered(&self) -> u64 {
+    pub(super) const fn unanswered(&self) -> u64 {
         self.asked - self.answered
     }
 
     /// Whether the next request must wait, given `unsent` bytes of pending output.
-    #[must_use]
-    pub const fn is_full(&self, unsent: usize) -> bool {
+    pub(super) const fn is_full(&self, unsent: usize) -> bool {
         UNANSWERED <= self.unanswered()
             || self.requests + self.expected >= self.limits.unanswered
             || self.limits.backlog <= unsent
     }
 
     /// Whether the next request fits both this window and the connection's share of the member.
-    #[must_use]
     #[inline]
-    pub fn admits(&self, unsent: usize) -> bool {
+    pub(super) fn admits(&self, unsent: usize) -> bool {
         self.pipeline.admits(self.unanswered()) && !self.is_full(unsent)
     }
 
-    /// The bytes of the large replies that are still to be built.
-    #[must_use]
-    pub const fn expected(&self) -> usize {
+    /// The bytes of the replies that are still to come, unless they are few.
+    pub(super) const fn expected(&self) -> usize {
         self.expected
     }
 
     /// Whether the client is so far behind that it loses its connection. One reply does not count,
     /// so that every znode can be read at every member.
-    #[must_use]
-    pub const fn is_overrun(&self, unsent: usize) -> bool {
+    pub(super) const fn is_overrun(&self, unsent: usize) -> bool {
         self.limits.unsent < unsent.saturating_sub(self.longest_reply)
     }
-}
-
-/// About how many bytes the reply to a request would have now; `None` unless it is a read.
-#[must_use]
-pub fn reply_bytes(request: &Request, tree: &Tree, limits: &Limits) -> Option<usize> {
-    Some(match request {
-        Request::Read(read) | Request::Latest(read) => read_bytes(read, tree),
-        Request::MultiRead(reads) => reads
-            .iter()
-            .map(|read| RESULT_BYTES + read_bytes(read, tree))
-            .sum(),
-        Request::List(list) => {
-            let listed = children(&list.path, tree).min(list.limit as usize);
-            let name = name_bytes(&list.path, listed, tree);
-            let each = if list.data { limits.large + name } else { name };
-            each.saturating_mul(listed).min(limits.step)
-        }
-        _ => return None,
-    })
-}
-
-/// About how many bytes the result of one read would have now.
-pub(crate) fn read_bytes(read: &Read, tree: &Tree) -> usize {
-    match read.kind {
-        ReadKind::Data => {
-            let data = tree.get(&read.path).and_then(|znode| znode.data());
-            data.map_or(0, <[u8]>::len)
-        }
-        ReadKind::Children => {
-            let count = children(&read.path, tree);
-            count.saturating_mul(name_bytes(&read.path, count, tree))
-        }
-        ReadKind::Ephemerals => tree.ephemeral_bytes() as usize,
-        ReadKind::Exists | ReadKind::Acl | ReadKind::Descendants => 0,
-    }
-}
-
-/// About what each of `count` names below `path` costs. Siblings usually have similar lengths.
-fn name_bytes(path: &str, count: usize, tree: &Tree) -> usize {
-    // Short lists are the most frequent, and hardly ever large.
-    if count < 2 * SAMPLED_NAMES {
-        return NAME_BYTES;
-    }
-    let sample = tree.named_children(path, "").take(SAMPLED_NAMES);
-    let bytes: usize = sample.map(|(name, _)| name.len()).sum();
-    NAME_BYTES.max(bytes / SAMPLED_NAMES)
-}
-
-fn children(path: &str, tree: &Tree) -> usize {
-    let stat = tree.get(path).map(|znode| znode.stat());
-    stat.map_or(0, |stat| stat.num_children.max(0) as usize)
 }
 
 #[cfg(test)]
@@ -249,6 +187,19 @@ mod tests {
         assert_eq!(fill(&mut window, 20, Some(1 << 20)), 4);
         window.answer(0);
         assert_eq!(fill(&mut window, 20, Some(1 << 20)), 1);
+    }
+
+    #[test]
+    fn small_replies_are_expected_once_they_add_up() {
+        let mut window = empty();
+        (0..40).for_each(|_| window.ask(20, Some(3_500)));
+        assert_eq!(window.expected(), 140_000);
+        (0..40).for_each(|_| window.answer(0));
+        for _ in 0..40 {
+            window.ask(20, Some(3_500));
+            assert_eq!(window.expected(), 0);
+            window.answer(0);
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 
 use super::Limits;
-use crate::base::id::ConnId;
+use super::memory::AccountId;
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 
@@ -14,11 +14,11 @@ const STANDSTILL: Span = Span::from_ms(1_000);
 
 /// The bytes of writes that a node has accepted and not applied, and their limit.
 #[derive(Clone, Copy)]
-pub struct Room {
+pub(super) struct Room {
     /// Those at the node, and those on their way there.
-    pub used: u64,
+    pub(super) used: u64,
     /// `NodeConfig::pending_bytes`.
-    pub limit: u64,
+    pub(super) limit: u64,
 }
 
 impl Room {
@@ -35,7 +35,7 @@ impl Room {
 
 /// A connection's state in the queue.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Turn {
+pub(super) enum Turn {
     /// It does not wait.
     Outside,
     /// It waits.
@@ -46,17 +46,16 @@ pub enum Turn {
 
 /// The connections that wait.
 #[derive(Default)]
-pub struct WriteLine {
+pub(super) struct WriteLine {
     limits: Limits,
     /// The connections and the bytes of their writes, in order of arrival.
-    waiting: VecDeque<(ConnId, u64)>,
+    waiting: VecDeque<(AccountId, u64)>,
     moved_at: Time,
 }
 
 impl WriteLine {
     /// An empty line.
-    #[must_use]
-    pub fn new(limits: Limits) -> Self {
+    pub(super) fn new(limits: Limits) -> Self {
         Self {
             limits,
             ..Self::default()
@@ -64,9 +63,9 @@ impl WriteLine {
     }
 
     /// Whether a connection may submit a write now. If not, it is queued.
-    pub fn takes(
+    pub(super) fn takes(
         &mut self,
-        (conn, turn): (ConnId, &mut Turn),
+        (conn, turn): (AccountId, &mut Turn),
         bytes: u64,
         room: Room,
         now: impl Fn() -> Time,
@@ -95,7 +94,7 @@ impl WriteLine {
     }
 
     /// The first connection, if there is room for its write. The room is then counted as used.
-    pub fn call(&mut self, room: &mut Room, now: Time) -> Option<ConnId> {
+    pub(super) fn call(&mut self, room: &mut Room, now: Time) -> Option<AccountId> {
         let (conn, bytes) = self
             .waiting
             .pop_front_if(|(_, bytes)| room.admits(*bytes, &self.limits))?;
@@ -105,8 +104,7 @@ impl WriteLine {
     }
 
     /// Whether no connection waits.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 }
@@ -126,7 +124,7 @@ mod tests {
     fn large_writes_take_turns() {
         let (mut line, mut turns) = (WriteLine::default(), [Turn::Outside; 3]);
         let now = Time::default;
-        for (conn, turn) in (0..).map(ConnId).zip(&mut turns) {
+        for (conn, turn) in (0..).map(AccountId).zip(&mut turns) {
             assert!(!line.takes((conn, turn), MIB, room(17), now));
         }
         for expected in [0, 1, 2, 0, 1, 2] {
@@ -145,7 +143,7 @@ mod tests {
         let mut line = WriteLine::default();
         let mut takes = |bytes, ms| {
             let now = || Time(0) + Span::from_ms(ms);
-            line.takes((ConnId(1), &mut Turn::Outside), bytes, room(20), now)
+            line.takes((AccountId(1), &mut Turn::Outside), bytes, room(20), now)
         };
         assert!(!takes(MIB, 5_000));
         assert!(takes(100, 5_999));

@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use super::access::Identities;
 use super::facts::{Unfit, Verdicts, client_bytes};
@@ -16,7 +17,7 @@ use crate::members::Configuration;
 use crate::raft::message::{Entry, SnapshotMeta};
 use crate::raft::note::Role;
 use crate::raft::view::{PeerView, WithheldView};
-use crate::request::{Error, Identity, Reconfig};
+use crate::request::{Error, Identity, Reconfig, Reply};
 use crate::service::machine::Machine;
 use crate::service::watch::Watches;
 
@@ -437,6 +438,23 @@ impl<'a> View<'a> {
     #[must_use]
     pub const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {
         self.node.clients.held_events()
+    }
+
+    /// For each frozen tree whose reply waits: its connection, and the memory that only it keeps.
+    #[doc(hidden)]
+    pub fn frozen_bytes(self) -> impl Iterator<Item = (ConnId, usize)> + 'a {
+        self.node.clients.frozen_bytes(&self.node.replica)
+    }
+
+    /// The replies that have been built, and wait for a lease or behind events.
+    #[doc(hidden)]
+    pub fn held_replies(self) -> impl Iterator<Item = &'a Reply> {
+        self.node.clients.held_replies()
+    }
+
+    /// The positions of a connection's held outputs, counted since it opened.
+    pub(crate) fn held_range(self, conn: ConnId) -> Range<u64> {
+        self.node.clients.held_range(conn)
     }
 
     /// Until when anything may be sent on a client connection; `None` if the node does not know the

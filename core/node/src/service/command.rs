@@ -419,4 +419,6 @@ pub struct Change {
     pub acl: Option<Arc<[Acl]>>,
     /// The same for the parent of a deleted znode. Other changes have `None`.
     pub parent_acl: Option<Arc<[Acl]>>,
+    /// Whether a write has only renewed the znode's time to live, and left its data as it was.
+    pub is_renewal: bool,
 }

@@ -267,18 +267,31 @@ impl Watches {
     }
 }
 
+/// The kind of client that a watch belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Audience {
+    ZooKeeper,
+    /// A session on our own protocol.
+    Native,
+    /// An HTTP request that waits for a change.
+    Poll,
+}
+
 impl Change {
     /// Whether a client is notified. As in ZooKeeper, it must be allowed to read the znode. Our own
     /// protocols also report a deletion to those who may list the parent, or a cache would keep a
-    /// znode that was protected first.
+    /// znode that was protected first. A long poll is not woken by a renewal.
     pub(crate) fn is_visible(
         &self,
-        is_zookeeper: bool,
+        audience: Audience,
         mut may_read: impl FnMut(&Arc<[Acl]>) -> bool,
     ) -> bool {
+        if self.is_renewal && audience == Audience::Poll {
+            return false;
+        }
         self.acl.as_ref().is_none_or(&mut may_read)
             || self.kind == EventKind::NodeDeleted
-                && !is_zookeeper
+                && audience != Audience::ZooKeeper
                 && self.parent_acl.as_ref().is_none_or(may_read)
     }
 
@@ -347,6 +360,7 @@ mod tests {
                 path: path.into(),
                 acl: None,
                 parent_acl: None,
+                is_renewal: false,
             };
             all.fire(&change, Index(7), &mut |conn, event| {
                 assert_eq!(event.zxid, Index(7));

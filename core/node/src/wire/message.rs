@@ -85,6 +85,24 @@ pub enum PeerMessage {
 }
 
 impl PeerMessage {
+    /// Whether it uses the bulk connection. The control connection carries the messages that
+    /// must never queue behind data.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_bulk(&self) -> bool {
+        match self {
+            Self::Forward { .. } => true,
+            Self::Raft(message) => matches!(
+                message,
+                raft::Message::Append { .. }
+                    | raft::Message::Appended { .. }
+                    | raft::Message::Rejected { .. }
+                    | raft::Message::SnapshotPart { .. }
+            ),
+            _ => false,
+        }
+    }
+
     /// The feature level from which a member understands this message. Older members ignore it.
     #[must_use]
     pub const fn level(&self) -> u32 {

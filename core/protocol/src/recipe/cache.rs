@@ -267,12 +267,18 @@ impl Cache {
         if self.is_loaded {
             let change = match before {
                 None => Some(TreeChange::Added(path.clone(), znode.clone())),
-                Some(old) if old.stat.mzxid == znode.stat.mzxid && old.data == znode.data => None,
+                Some(old) if self.is_unchanged(old, &znode) => None,
                 Some(_) => Some(TreeChange::Changed(path.clone(), znode.clone())),
             };
             out.events.extend(change.map(CacheEvent::Change));
         }
         self.znodes.insert(path, znode);
+    }
+
+    /// A group shows only its members' data and tokens, so a renewal changes nothing there.
+    fn is_unchanged(&self, old: &Znode, new: &Znode) -> bool {
+        let is_same_member = self.mark.is_some() && old.stat.czxid == new.stat.czxid;
+        (is_same_member || old.stat.mzxid == new.stat.mzxid) && old.data == new.data
     }
 
     fn discover(&mut self, parent: &str, names: &[String]) {

@@ -25,6 +25,10 @@ pub(super) fn current(node: &NodeHandle) -> Vec<Warning> {
             Incident::TooManyFiles,
             "open files: raise LimitNOFILE in the systemd unit, or `ulimit -n`",
         ),
+        (
+            Incident::TooManyWaiting,
+            "long polls or other waiting HTTP requests: the log names the setting to raise",
+        ),
     ];
     let refusals = refusals.into_iter().filter_map(|(incident, limit)| {
         let seconds = last_age(incident).filter(|age| *age < RECENT)?.as_secs();

@@ -32,6 +32,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::flow::{Connection, Incoming};
 use otterkeeper_node::request::{CloseReason, Identity, NodeRequest, Request};
 use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::wire::json::{self, JsonError};
@@ -47,8 +48,8 @@ use self::outbox::{Encoding, Outbox, Sink, TOO_LONG};
 use super::memory::{ClientProtocol, OpenConnection};
 use super::parts;
 use super::refusal_cause::TOO_MANY_CLIENTS;
-use super::transfer::Broken;
-use crate::driver::{Account, NodeHandle, PauseTimer};
+use super::transfer::{Broken, Timer};
+use crate::driver::NodeHandle;
 use crate::net::socket::Socket;
 use crate::net::unidentified::Ticket;
 use crate::security::Security;
@@ -78,8 +79,8 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Upgraded for T {}
 /// A connection that has become a WebSocket.
 pub(crate) struct Accepted {
     pub(crate) stream: Box<dyn Upgraded>,
-    /// The socket below the stream, if that is known.
-    pub(crate) tcp: Option<Socket>,
+    /// The socket below the stream.
+    pub(crate) tcp: Socket,
     pub(crate) is_encrypted: bool,
     pub(crate) address: String,
     /// The identities that its client has already.
@@ -109,10 +110,12 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         });
         return turn_away(stream, why).await;
     }
-    let out = Rc::new(RefCell::new(Outbox::new(node.open_window(), options.parts)));
+    let waker = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
+    let flow = Connection::new(&node.flow(), options.policy(), &waker);
+    let out = Rc::new(RefCell::new(Outbox::new(flow, options.parts)));
     if options.causes {
         // A node with an outage hangs up before the first frame can choose the encoding.
-        out.borrow_mut().encoding = Encoding::Binary;
+        out.borrow_mut().set_encoding(Encoding::Binary);
     }
     let sink = Box::new(Sink {
         out: Rc::clone(&out),
@@ -121,7 +124,6 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         wants_reply_cache: options.reply_cache,
         announced_level: options.level.then_some(0),
     });
-    let account = poll_fn(|cx| Poll::Ready(node.open_account(cx.waker()))).await;
     let Ok(id) = node.open(address.clone(), sink) else {
         note(Incident::TooManyConnections, || {
             format!(
@@ -130,7 +132,8 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         });
         return turn_away(stream, TOO_MANY_CLIENTS).await;
     };
-    account.attach(id);
+    out.borrow_mut().flow.attach(id);
+    tcp.buffer_little(0);
     for identity in ids {
         node.identify(id, identity);
     }
@@ -141,18 +144,14 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         options,
         id,
         stream,
-        tcp: tcp.inspect(|socket| socket.buffer_little(0)),
+        tcp,
         ticket,
-        account,
         inbox: Inbox::default(),
-        last_read: 0,
-        has_received: false,
         decoding: None,
         out,
-        held: None,
         ending: None,
         has_session: false,
-        pause: PauseTimer::default(),
+        flow_timer: Timer::default(),
         chosen: false,
         seen: Index(0),
         message_limit: message_limit(request_bytes),
@@ -174,25 +173,19 @@ struct Client {
     options: Options,
     id: ConnId,
     stream: Box<dyn Upgraded>,
-    tcp: Option<Socket>,
+    tcp: Socket,
     /// Released when the client asks for a session.
     ticket: Ticket,
-    account: Account,
     inbox: Inbox,
-    /// The bytes that the last read brought.
-    last_read: usize,
-    /// Whether bytes have arrived since the last report to the account.
-    has_received: bool,
     /// A long message that another thread decodes, and its length.
     decoding: Option<(JoinHandle<Decoded>, usize)>,
     out: Rc<RefCell<Outbox>>,
-    held: Option<Box<Held>>,
     /// Why the connection ends once its backlog is written.
     ending: Option<Box<End>>,
     /// The deadline for opening a session. Afterwards, the time of the next prompt.
     timer: Pin<Box<Sleep>>,
     has_session: bool,
-    pause: PauseTimer,
+    flow_timer: Timer,
     /// Whether a frame has decided the encoding.
     chosen: bool,
     /// The highest zxid that the client had seen when it connected.
@@ -202,16 +195,9 @@ struct Client {
     request_bytes: usize,
 }
 
-/// A request that may have to wait: a read for memory, or a large write for room at the node.
-struct Held {
-    id: u64,
-    request: Request,
-    length: usize,
-}
-
 impl Client {
     /// Frees everything that closing the connection does not need.
-    fn into_stream(self) -> (Box<dyn Upgraded>, Option<Socket>) {
+    fn into_stream(self) -> (Box<dyn Upgraded>, Socket) {
         (self.stream, self.tcp)
     }
 
@@ -232,15 +218,14 @@ impl Client {
             Message::Close(payload) => return Err(End::Left(payload.clone())),
         };
         if !mem::replace(&mut self.chosen, true) {
-            self.out.borrow_mut().encoding = encoding;
+            self.out.borrow_mut().set_encoding(encoding);
         }
         if self.out.borrow().encoding != encoding {
             return Err("it mixes text and binary frames".into());
         }
         let request_bytes = self.request_bytes;
         let decode = move || Decoded::of(&message, request_bytes);
-        if length > self.node.flow().step {
-            self.node.receiving(length);
+        if length > self.node.flow().limits().step {
             self.decoding = Some((spawn_blocking(decode), length));
             return Ok(());
         }
@@ -260,48 +245,12 @@ impl Client {
         Ok(true)
     }
 
-    /// Passes the held request on if it may go now, and returns whether it has gone.
-    fn release_held(&mut self) -> bool {
-        let Some(held) = self.held.take() else {
-            return false;
-        };
-        self.ask(*held);
-        if self.held.is_none() {
-            self.account.finish_request();
-        }
-        self.held.is_none()
-    }
-
-    /// Passes a request to the node, or holds it. The task is woken when it is worth trying again.
-    fn ask(&mut self, held: Held) {
-        let mut out = self.out.borrow_mut();
-        let reply_bytes = self
-            .node
-            .reply_bytes(&held.request)
-            .map(|bytes| match out.encoding {
-                // Data that is not valid text is sent in Base64.
-                Encoding::Json => bytes + bytes / 3,
-                Encoding::Binary => bytes,
-            });
-        let is_write = Access::of_operation(&held.request) == Access::Write;
-        let may_go = match reply_bytes {
-            Some(bytes) => self
-                .account
-                .may_read(&out.window, out.buffer.unsent().len(), bytes),
-            None if is_write && held.length >= out.window.limits().large => {
-                self.node.takes_write(self.id, held.length)
-            }
-            None => true,
-        };
-        if !may_go {
-            self.held = Some(Box::new(held));
-            return;
-        }
-        out.window.ask(held.length, reply_bytes);
-        drop(out);
-        let bytes = held.length + reply_bytes.unwrap_or(0);
-        self.node
-            .submit(self.id, held.id, held.request.into(), bytes);
+    /// Passes on the request that has waited, if it may go now. Returns whether it has gone.
+    fn pass_held(&self) -> bool {
+        let admitted = self.out.borrow_mut().flow.admit_held(&self.node);
+        admitted
+            .map(|request| self.node.pass_on(self.id, request))
+            .is_some()
     }
 
     fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
@@ -311,15 +260,14 @@ impl Client {
             Decoded::Refused(error) => self.refuse(&error),
             Decoded::Malformed => return Err(MALFORMED.into()),
         }
-        if self.held.is_none() {
-            self.account.finish_request();
-        }
         Ok(())
     }
 
     fn refuse(&self, error: &JsonError) {
         let refusal = json::encode_refusal(error);
-        self.out.borrow_mut().push(frames::TEXT, refusal.as_bytes());
+        let mut out = self.out.borrow_mut();
+        out.push(frames::TEXT, refusal.as_bytes());
+        out.flow.finish_request();
     }
 
     /// Refuses a skipped request. Closing the connection would make the client send it again.
@@ -333,7 +281,7 @@ impl Client {
 
     /// Refuses a request for its arguments, after the replies to earlier ones.
     fn refuse_in_turn(&self, id: u64, message: String) {
-        self.out.borrow_mut().window.ask(message.len(), None);
+        self.out.borrow_mut().flow.count_request(message.len());
         self.node.ready_reply(self.id, id, message.into(), None);
     }
 
@@ -371,11 +319,10 @@ impl Client {
             drop(out);
             return self.refuse(&error);
         }
-        if length >= out.window.limits().large || out.too_long.is_empty() {
+        if length >= self.node.flow().limits().large || out.too_long.is_empty() {
             out.too_long = self.node.too_long();
         }
         if let Request::Connect(connect) = &request {
-            out.connecting = true;
             self.ticket = Ticket::default();
             self.seen = connect.last_zxid;
         }
@@ -385,17 +332,19 @@ impl Client {
         }
         let too_many_parts = || parts::complaint(parts::count(&request), self.request_bytes);
         if let Some(explanation) = paths::complaint(&request).or_else(too_many_parts) {
-            self.refuse_in_turn(id, explanation);
-        } else if let Some(seen) = seen {
-            self.out.borrow_mut().window.ask(length, None);
-            let request = NodeRequest::Resume { request, seen };
-            self.node.submit(self.id, id, request, length);
-        } else {
-            self.ask(Held {
-                id,
-                request,
-                length,
-            });
+            return self.refuse_in_turn(id, explanation);
+        }
+        let incoming = Incoming {
+            tag: id,
+            request: match seen {
+                Some(seen) => NodeRequest::Resume { request, seen },
+                None => request.into(),
+            },
+            length,
+        };
+        let admitted = self.out.borrow_mut().flow.admit(incoming, &self.node);
+        if let Some(request) = admitted {
+            self.node.pass_on(self.id, request);
         }
     }
 }

@@ -232,7 +232,7 @@ impl Server {
         if let Some((_, out)) = self.connections.borrow_mut().remove(&id) {
             let (out, (received, sent)) = (out.borrow(), self.past.get());
             self.past
-                .set((received + out.window.asked(), sent + out.sent));
+                .set((received + out.flow.asked(), sent + out.sent));
         }
     }
 
@@ -244,7 +244,7 @@ impl Server {
             .values()
             .fold(past, |(received, sent), (_, out)| {
                 let out = out.borrow();
-                (received + out.window.asked(), sent + out.sent)
+                (received + out.flow.asked(), sent + out.sent)
             })
     }
 

@@ -7,7 +7,6 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
-use otterkeeper_node::flow::WAKE_PORTION;
 use otterkeeper_node::node::{Node, NodeOutput, RefusalCause};
 use otterkeeper_node::request::{Error, Reply};
 
@@ -24,8 +23,6 @@ pub(super) struct Delivery<'a> {
     pub(super) shared: &'a Shared,
     pub(super) clients: &'a mut BTreeMap<ConnId, Client>,
     pub(super) builder: Option<&'a Builder>,
-    /// Connections whose sinks were given something.
-    pub(super) unflushed: &'a mut Vec<ConnId>,
     pub(super) now: OnceCell<Instant>,
 }
 
@@ -46,7 +43,6 @@ impl Delivery<'_> {
             }
             _ => {}
         }
-        begin_output(conn, client, self.shared, self.unflushed);
         if !deliver(output, client, self.shared, &self.now) {
             self.clients.remove(&conn);
         }
@@ -81,12 +77,10 @@ impl Delivery<'_> {
         }
         if client.behind.is_empty()
             && let Some(listing) = deferred.listing().filter(config_znode::spares)
+            && client.sink.listing(tag, &listing)
         {
-            begin_output(conn, client, self.shared, self.unflushed);
-            if client.sink.listing(tag, &listing) {
-                answered(client, &self.now);
-                return Ok(());
-            }
+            answered(client, &self.now);
+            return Ok(());
         }
         let (reply, cause) = deferred.reply_with_cause();
         let output = NodeOutput::Reply {
@@ -116,32 +110,10 @@ impl Delivery<'_> {
             while let Some(output) = client.behind.pop_front_if(|output| !is_deferred(output)) {
                 is_open &= deliver(output, client, self.shared, &self.now);
             }
-            if is_open {
-                client.sink.flush()
-            } else {
-                drop(self.clients.remove(&conn))
+            if !is_open {
+                self.clients.remove(&conn);
             }
         }
-    }
-
-    pub(super) fn flush(self) {
-        for (position, conn) in self.unflushed.drain(..).enumerate() {
-            if let Some(client) = self.clients.get_mut(&conn) {
-                client.unflushed = false;
-                if position >= WAKE_PORTION {
-                    client.sink.postpone();
-                }
-                client.sink.flush();
-            }
-        }
-    }
-}
-
-/// Call this before a connection's sink is given something.
-fn begin_output(conn: ConnId, client: &mut Client, shared: &Shared, unflushed: &mut Vec<ConnId>) {
-    if !core::mem::replace(&mut client.unflushed, true) {
-        shared.pace_wake(unflushed.len(), client);
-        unflushed.push(conn);
     }
 }
 
@@ -177,7 +149,7 @@ fn deliver(
             if let Some((request, took)) = answered(client, now) {
                 // A refused write may never have left this member.
                 if request.operation.is_write() && reply.result.is_ok() {
-                    shared.pipelines.record_write(took);
+                    shared.flow.borrow().record_write(took);
                 }
                 if let Some(audited) = request.audited {
                     record(audited, conn, &reply, &shared.node.borrow());

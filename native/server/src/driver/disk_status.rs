@@ -1,6 +1,8 @@
 //! What the disk threads report to the driver.
 
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::Arc;
+use std::task::Wake;
 
 use otterkeeper_node::base::id::{SaveId, WriteId};
 use tokio::sync::Notify;
@@ -15,6 +17,12 @@ pub struct DiskStatus {
     failure: std::sync::Mutex<String>,
     /// Wakes the driver, for reports of the disk and for whatever else waits for a step.
     pub(super) wakeup: Notify,
+}
+
+impl Wake for DiskStatus {
+    fn wake(self: Arc<Self>) {
+        self.wakeup.notify_one();
+    }
 }
 
 impl DiskStatus {

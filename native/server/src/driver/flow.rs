@@ -1,33 +1,38 @@
-//! Methods of [`NodeHandle`] that tell connections when to wait, and wake them afterwards.
+//! Connects the core's flow control to the node's handle and to the runtime.
 // See docs/design-rules.md#flow-control.
 
-use std::rc::Rc;
+use core::cell::Ref;
+use core::future::poll_fn;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::flow::{self, Limits, Room, Turn, Window};
-use otterkeeper_node::node::NodeInput;
+use otterkeeper_node::flow::{Admitted, Connections, Host, Incoming, Limits, ReplySize};
+use otterkeeper_node::node::View;
 use otterkeeper_node::request::Request;
+use tokio::task::yield_now;
 
 use super::delivery::too_long;
-use super::handle::{NodeHandle, Queues};
-use crate::net::throttle::Turns;
+use super::handle::NodeHandle;
 
-/// A typical upper bound on the bytes that a command adds to a client's request.
-const BESIDE_REQUEST: usize = 256;
-
-impl NodeHandle {
-    /// The limits of this server's windows and queues.
-    pub(crate) fn flow(&self) -> Limits {
-        self.shared.flow.get()
+impl Host for NodeHandle {
+    fn now(&self) -> Time {
+        self.now()
     }
 
-    /// Reports the bytes that have arrived of a request, before it is passed on.
-    pub(crate) fn receiving(&self, bytes: usize) {
-        let mut requests = self.shared.long_requests.borrow_mut();
-        if requests.warns(bytes, &self.flow(), || self.now()) {
-            self.notify(NodeInput::LongRequest);
-        }
+    fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> R {
+        self.with_view(look)
+    }
+}
+
+impl NodeHandle {
+    /// The flow control that all client connections share.
+    pub(crate) fn flow(&self) -> Ref<'_, Connections> {
+        self.shared.flow.borrow()
+    }
+
+    /// The limits of this server's windows and queues.
+    pub(crate) fn flow_limits(&self) -> Limits {
+        *self.flow().limits()
     }
 
     /// Describes the limit on a write, as in "the request is ...".
@@ -35,102 +40,30 @@ impl NodeHandle {
         too_long(&self.shared.node.borrow())
     }
 
-    /// The approximate current size of the reply to a read; `None` for other requests.
-    pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
-        self.with_view(|view| flow::reply_bytes(request, view.machine().tree(), &self.flow()))
+    /// The approximate current size of the reply to a read.
+    pub(crate) fn reply_bytes(&self, request: &Request) -> usize {
+        let limits = self.flow_limits();
+        let size = self.with_view(|view| ReplySize::of(request, view.machine(), &limits));
+        size.map_or(0, |size| size.bytes)
     }
 
-    /// The turns that connections take for large pieces of work, weighed in bytes.
-    pub(crate) fn turns(&self) -> &Rc<Turns> {
-        &self.shared.turns
+    /// Passes on a request that its connection has admitted.
+    pub(crate) fn pass_on(&self, conn: ConnId, admitted: Admitted) {
+        let Incoming {
+            tag,
+            request,
+            length,
+        } = admitted.incoming;
+        self.submit(conn, tag, request, length + admitted.reply_bytes);
     }
+}
 
-    /// The window of a new connection.
-    pub(crate) fn open_window(&self) -> Window {
-        Window::new(self.flow(), &self.shared.pipelines)
-    }
-
-    /// Counts a client as alive although none of its requests was passed on.
-    pub(crate) fn touch(&self, conn: ConnId) {
-        if let Some(client) = self.shared.clients.borrow_mut().get_mut(&conn) {
-            self.shared.queues.borrow_mut().touch(conn, client);
-        }
-    }
-
-    /// Whether a write of this length may be passed on now, so that the node will not refuse it as
-    /// busy. If not, the sink's `resume` is called when it is the connection's turn.
-    pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
-        let bytes = (length + BESIDE_REQUEST) as u64;
-        let (mut clients, mut queues) = (
-            self.shared.clients.borrow_mut(),
-            self.shared.queues.borrow_mut(),
-        );
-        let Some(client) = clients.get_mut(&conn) else {
-            return true;
-        };
-        let (asker, room) = ((conn, &mut client.turn), self.room(&queues));
-        let is_taken = queues.line.takes(asker, bytes, room, || self.now());
-        if is_taken {
-            queues.write_bytes += bytes;
-        }
-        is_taken
-    }
-
-    fn room(&self, queues: &Queues) -> Room {
-        self.with_view(|view| Room {
-            used: view.pending_bytes() + queues.write_bytes,
-            limit: view.settings().pending_bytes,
-        })
-    }
-
-    /// Resumes the connections whose writes fit now.
-    pub(super) fn resume_writes(&self, now: Time) {
-        let mut queues = self.shared.queues.borrow_mut();
-        if queues.line.is_empty() {
-            return;
-        }
-        let (mut clients, mut room) = (self.shared.clients.borrow_mut(), self.room(&queues));
-        while let Some(conn) = queues.line.call(&mut room, now) {
-            if let Some(client) = clients.get_mut(&conn) {
-                client.turn = Turn::Called;
-                client.sink.resume();
-            }
-        }
-    }
-
-    /// Whether output that has had to wait may be written now. Otherwise the sink's `resume` is
-    /// called once the session's lease is renewed. A client that has made room in its socket
-    /// meanwhile counts as alive.
-    pub(crate) fn may_send_backlog(
-        &self,
-        conn: ConnId,
-        has_made_room: impl FnOnce() -> bool,
-    ) -> bool {
-        let lease = self.with_view(|view| view.session_lease(conn));
-        let Some(ended) = lease.filter(|until| *until <= self.now()) else {
-            return true;
-        };
-        self.shared.queues.borrow_mut().unleased.insert(conn, ended);
-        if has_made_room() {
-            self.touch(conn);
-        }
-        false
-    }
-
-    pub(super) fn resume_backlogs(&self) {
-        let mut woken = 0;
-        self.shared
-            .queues
-            .borrow_mut()
-            .unleased
-            .retain(|conn, ended| {
-                let waits = self.with_view(|view| view.session_lease(*conn)) == Some(*ended);
-                if !waits && let Some(client) = self.shared.clients.borrow_mut().get_mut(conn) {
-                    self.shared.pace_wake(woken, client);
-                    woken += 1;
-                    client.sink.resume();
-                }
-                waits
-            });
+/// Begins a new portion of work each time the sockets have been polled and all ready tasks have
+/// run.
+pub(super) async fn renew_portions(connections: Connections) {
+    loop {
+        poll_fn(|cx| connections.poll_portion(cx)).await;
+        yield_now().await;
+        connections.renew_portion();
     }
 }

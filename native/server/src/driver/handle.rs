@@ -11,9 +11,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::flow::{
-    AccountId, Accounts, Limits, LongRequests, Pipelines, Turn, WAKE_PORTION, WriteLine,
-};
+use otterkeeper_node::flow::{Connections, Limits};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
@@ -29,10 +27,8 @@ use super::activity::{Activity, Meter, read_bytes, visit_paths};
 use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
-use super::ledger::Ledger;
 use super::limits::{Addresses, ClientLimits, ConnectionPermit};
 use super::traits::{ClientSink, PeerProbe};
-use crate::net::throttle::Turns;
 use crate::os::clock::Clock;
 use crate::telemetry::audit::Audited;
 use crate::telemetry::durations::Operation;
@@ -102,14 +98,8 @@ pub(super) struct Shared {
     peer_probe: OnceCell<Box<dyn PeerProbe>>,
     /// The limits on each client.
     limits: Cell<ClientLimits>,
-    pub(super) flow: Cell<Limits>,
-    pub(super) long_requests: RefCell<LongRequests>,
+    pub(super) flow: RefCell<Connections>,
     addresses: Addresses,
-    pub(super) turns: Rc<Turns>,
-    /// Spreads out the wake-ups of connections when a step has too many to wake at once.
-    wakes: Rc<Turns>,
-    pub(super) ledger: RefCell<Ledger>,
-    pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many client connections are still open.
     pub(super) served: Cell<usize>,
@@ -134,11 +124,6 @@ pub(super) struct Queues {
     /// When the first request in `clients` arrived. It stands in for the others, because a step
     /// takes everything that the connections have read.
     since: Option<Instant>,
-    /// Estimated bytes of the writes in `clients` that have asked for room.
-    pub(super) write_bytes: u64,
-    pub(super) line: WriteLine,
-    /// The connections whose backlog waits for the renewal of a lease, with the end of that lease.
-    pub(super) unleased: BTreeMap<ConnId, Time>,
     last_conn: ConnId,
     last_admin: u64,
     /// Operators that wait for `Done`, by the tag of their request.
@@ -152,17 +137,12 @@ pub(super) struct Client {
     pub(super) opened: Instant,
     pub(super) meter: Meter,
     _uncounted: Option<Rc<()>>,
-    /// The account that its held events are charged to.
-    pub(super) account: Option<AccountId>,
-    pub(super) turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been
     /// stepped, the node does not know of all earlier requests, so nothing may be read outside a
     /// step.
     last_input: u64,
     /// The connection is in `Queues::touched`.
     pub(super) touched: bool,
-    /// The sink has received output in the current step.
-    pub(super) unflushed: bool,
     /// The requests that wait for a step, in order.
     pub(super) waiting: VecDeque<Waiting>,
     /// A reply that is being built, and the outputs after it.
@@ -217,17 +197,6 @@ impl Client {
 }
 
 impl Shared {
-    /// Call this before a sink wakes its task. If the step has `woken` many already, the task is
-    /// woken in its turn instead.
-    pub(super) fn pace_wake(&self, woken: usize, client: &mut Client) {
-        if woken >= WAKE_PORTION
-            && let Some(waker) = client.sink.take_waker()
-            && self.wakes.take(1, &waker)
-        {
-            waker.wake();
-        }
-    }
-
     /// Records the sizes of entries.
     pub(super) fn measure(&self, entries: &[Entry]) {
         for last in entries.iter().map(Entry::encoded_bytes) {
@@ -243,9 +212,6 @@ impl Queues {
     pub(super) fn count_stepped(&mut self, count: usize) {
         self.stepped += count as u64;
         self.since = None;
-        if self.clients.is_empty() {
-            self.write_bytes = 0;
-        }
     }
 
     pub(super) fn touch(&mut self, conn: ConnId, client: &mut Client) {
@@ -264,16 +230,13 @@ impl Queues {
 impl NodeHandle {
     pub(super) fn new(node: Node, clock: Clock, limit: usize, disk: Arc<DiskStatus>) -> Self {
         let flow = Limits::new(node.view().settings(), ClientLimits::default().unsent_bytes);
-        let queues = Queues {
-            line: WriteLine::new(flow),
-            ..Queues::default()
-        };
+        let flow = Connections::new(flow, Arc::clone(&disk).into());
         Self {
             shared: Rc::new(Shared {
                 node: RefCell::new(node),
                 clock: Cell::new(clock),
                 clients: RefCell::default(),
-                queues: RefCell::new(queues),
+                queues: RefCell::default(),
                 counters: Cell::default(),
                 entry_bytes: Cell::default(),
                 disk,
@@ -282,14 +245,9 @@ impl NodeHandle {
                 peer_probe: OnceCell::new(),
                 limits: Cell::default(),
                 addresses: Addresses::default(),
-                flow: Cell::new(flow),
-                turns: Turns::new(flow.step),
-                wakes: Turns::new(WAKE_PORTION),
-                ledger: RefCell::new(Ledger::new(&flow)),
-                pipelines: Rc::default(),
+                flow: RefCell::new(flow),
                 changes: RefCell::default(),
                 served: Cell::new(0),
-                long_requests: RefCell::default(),
                 is_leaving: Cell::new(false),
                 flight: FlightRecorder::default(),
                 step_delays: StepDelays::default(),
@@ -393,11 +351,8 @@ impl NodeHandle {
             place,
             opened: Instant::now(),
             meter: self.shared.activity.meter(&address),
-            account: None,
-            turn: Turn::Outside,
             last_input: 0,
             touched: false,
-            unflushed: false,
             waiting: VecDeque::new(),
             behind: VecDeque::new(),
         };
@@ -412,13 +367,12 @@ impl NodeHandle {
         self.shared.limits.get()
     }
 
-    /// Call this before the first client connects. `share` is that of an enforced memory budget.
+    /// Call this before the driver runs. `share` is that of an enforced memory budget.
     pub(crate) fn set_limits(&self, limits: ClientLimits, share: Option<u64>) {
         self.shared.limits.set(limits);
         let flow = self.with_view(|view| Limits::new(view.settings(), limits.unsent_bytes));
-        let flow = flow.within(share);
-        self.shared.flow.set(flow);
-        self.shared.ledger.borrow_mut().accounts = Accounts::new(&flow);
+        let driver = Arc::clone(&self.shared.disk).into();
+        *self.shared.flow.borrow_mut() = Connections::new(flow.within(share), driver);
     }
 
     /// Whether the address in `IP:PORT` has as many connections as it may have.
@@ -571,7 +525,7 @@ impl NodeHandle {
             zxid,
             result: machine.read(SessionId(0), &read, &ids),
         };
-        if bytes < Some(self.flow().step) {
+        if bytes < self.flow_limits().step {
             let stored = || config_znode::stored(&self.shared.node);
             Reading::Done(config_znode::shown(build(), Reader::Otterkeeper, stored))
         } else {
@@ -587,7 +541,7 @@ impl NodeHandle {
         address: &str,
         ids: Vec<Identity>,
     ) -> Reading {
-        let moved = self.reply_bytes(&Request::List(list.clone())).unwrap_or(0);
+        let moved = self.reply_bytes(&Request::List(list.clone()));
         self.shared.activity.meter(address).count(1, moved);
         let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
         Reading::Long(Box::new(move || Reply {

@@ -3,7 +3,6 @@
 
 use core::future::Future;
 use core::pin::Pin;
-use core::task::Waker;
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
@@ -69,18 +68,6 @@ pub trait ClientSink {
     fn send_away(&mut self) {
         self.hangup(CloseReason::Leaderless.into());
     }
-    /// Tells a connection that holds back a write or a backlog to try again.
-    fn resume(&mut self) {}
-    /// Marks the end of the replies and events of one step, so that a sink that gathers them can
-    /// write.
-    fn flush(&mut self) {}
-    /// Hands over the waker of a sleeping task, so that the driver wakes it later instead of the
-    /// sink.
-    fn take_waker(&mut self) -> Option<Waker> {
-        None
-    }
-    /// Marks what has been sent as waiting for its turn, so that the lease is checked again.
-    fn postpone(&mut self) {}
 }
 
 /// Where the node's writes and snapshot parts go. [`DiskStatus`](super::DiskStatus) reports them as

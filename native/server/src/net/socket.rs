@@ -6,6 +6,7 @@ use std::net::Shutdown;
 use std::os::fd::{BorrowedFd, RawFd};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use otterkeeper_node::flow;
 use otterkeeper_node::request::CloseReason;
 use socket2::SockRef;
 
@@ -30,6 +31,36 @@ pub(crate) const fn closes_at_once(reason: CloseReason) -> bool {
 /// because they mean that the connection has ended.
 #[derive(Clone, Copy)]
 pub(crate) struct Socket(pub(crate) RawFd);
+
+impl flow::Socket for Socket {
+    fn has_room(&self) -> bool {
+        let mut asked = [PollFd::new(self.borrow(), PollFlags::POLLOUT)];
+        let _ = poll(&mut asked, PollTimeout::ZERO);
+        asked[0].revents() == Some(PollFlags::POLLOUT)
+    }
+
+    fn is_closed(&self) -> bool {
+        #[cfg(target_os = "linux")]
+        let closed = PollFlags::from_bits_retain(libc::POLLRDHUP);
+        #[cfg(not(target_os = "linux"))]
+        let closed = PollFlags::POLLHUP;
+        poll(&mut [PollFd::new(self.borrow(), closed)], PollTimeout::ZERO) == Ok(1)
+    }
+
+    fn unread(&self) -> usize {
+        rustix::io::ioctl_fionread(self.borrow()).map_or(0, |bytes| bytes as usize)
+    }
+
+    fn unacknowledged(&self) -> Option<usize> {
+        if !cfg!(target_os = "linux") {
+            return None;
+        }
+        let mut bytes: libc::c_int = 0;
+        // SAFETY: the socket is open, and this request writes one integer.
+        let status = unsafe { libc::ioctl(self.0, libc::TIOCOUTQ, &raw mut bytes) };
+        usize::try_from(bytes).ok().filter(|_| status == 0)
+    }
+}
 
 impl Socket {
     /// Keeps a backlog in this process instead of the kernel, which would keep sending it after the
@@ -66,38 +97,6 @@ impl Socket {
         let _ = SockRef::from(&self.borrow()).set_tcp_user_timeout(Some(limit));
         #[cfg(not(target_os = "linux"))]
         let _ = (self, limit);
-    }
-
-    /// Whether the socket would accept bytes now.
-    pub(crate) fn has_room(self) -> bool {
-        let mut asked = [PollFd::new(self.borrow(), PollFlags::POLLOUT)];
-        let _ = poll(&mut asked, PollTimeout::ZERO);
-        asked[0].revents() == Some(PollFlags::POLLOUT)
-    }
-
-    /// Whether the other end has closed or reset the connection, even if some input is unread.
-    pub(crate) fn is_closed(self) -> bool {
-        #[cfg(target_os = "linux")]
-        let closed = PollFlags::from_bits_retain(libc::POLLRDHUP);
-        #[cfg(not(target_os = "linux"))]
-        let closed = PollFlags::POLLHUP;
-        poll(&mut [PollFd::new(self.borrow(), closed)], PollTimeout::ZERO) == Ok(1)
-    }
-
-    /// The bytes that have arrived and are not read yet.
-    pub(crate) fn unread(self) -> u64 {
-        rustix::io::ioctl_fionread(self.borrow()).unwrap_or(0)
-    }
-
-    /// The bytes that were written and that the other end has not acknowledged; Linux only.
-    pub(crate) fn unacknowledged(self) -> Option<usize> {
-        if !cfg!(target_os = "linux") {
-            return None;
-        }
-        let mut bytes: libc::c_int = 0;
-        // SAFETY: the socket is open, and this request writes one integer.
-        let status = unsafe { libc::ioctl(self.0, libc::TIOCOUTQ, &raw mut bytes) };
-        usize::try_from(bytes).ok().filter(|_| status == 0)
     }
 
     /// The time since data was last sent, or since the kernel established the connection.

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use otterkeeper_node::base::time::{Span, Time};
+use otterkeeper_node::flow::Socket as _;
 use otterkeeper_node::flow::unidentified::{
     Candidates, Origin, SocketState, Stage, TicketId, Unidentified, Verdict,
 };

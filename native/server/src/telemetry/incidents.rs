@@ -42,6 +42,8 @@ pub(crate) enum Incident {
     TooManyUnidentified,
     /// A connection was closed: an operator is moving clients to other members.
     Rebalanced,
+    /// A connection was closed: its HTTP request would have had to wait, and too many do.
+    TooManyWaiting,
     /// A SASL login has failed.
     FailedLogin,
     /// A write was refused, because it is too long.
@@ -80,6 +82,7 @@ impl Incident {
             Self::StalledRequest => "request_not_finished",
             Self::TooManyUnidentified => "too_many_unidentified",
             Self::Rebalanced => "rebalanced",
+            Self::TooManyWaiting => "too_many_waiting_requests",
             Self::FailedLogin
             | Self::LongWrite
             | Self::CostlyRequest

@@ -9,6 +9,7 @@ use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::node::access::Identities;
 use crate::node::cause::CloseCause;
+use crate::service::watch::Audience;
 
 /// The grace period of a connection that an outage closes at once.
 pub(super) const NO_GRACE: Span = Span(0);
@@ -78,6 +79,14 @@ impl Conn {
             lease: Lease::unlimited(),
             is_zookeeper: false,
             grace: NO_GRACE,
+        }
+    }
+
+    pub(super) const fn audience(&self) -> Audience {
+        match self.state {
+            ConnState::Sessionless => Audience::Poll,
+            _ if self.is_zookeeper => Audience::ZooKeeper,
+            _ => Audience::Native,
         }
     }
 

@@ -8,18 +8,18 @@ use core::slice;
 use super::Clients;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, SessionId};
-use crate::flow;
 use crate::node::access::Identities;
 use crate::node::cause::{Failure, RefusalCause, reply_at};
 use crate::node::io::NodeOutput;
 use crate::node::listing::Listing;
+use crate::node::read_size::{NAME_BYTES, read_bytes};
 use crate::node::replica::Replica;
 use crate::node::replica::reply_limit::ReplyLimit;
 use crate::request::{Batch, Query, Read, ReadKind, Reply, Request, Response};
 use crate::service::machine::Machine;
 
 /// Copying a list of this size costs about as much as one write to a frozen tree.
-const BYTES_PER_FROZEN_WRITE: usize = 64 * flow::NAME_BYTES;
+const BYTES_PER_FROZEN_WRITE: usize = 64 * NAME_BYTES;
 
 /// A read, and the state that it must be answered from.
 #[derive(Clone)]
@@ -74,6 +74,15 @@ impl Deferred {
         }
     }
 
+    /// About how much memory only this copy of the tree keeps, now that the tree has changed.
+    fn retained_bytes(&self, replica: &Replica) -> usize {
+        let (frozen, current) = (self.machine.tree(), replica.machine.tree());
+        let writes = replica.zxid().0.saturating_sub(self.zxid.0);
+        let changed = current.hashed_bytes().saturating_sub(frozen.hashed_bytes())
+            + writes * BYTES_PER_FROZEN_WRITE as u64;
+        usize::try_from(changed.min(frozen.counted_bytes())).unwrap_or(usize::MAX)
+    }
+
     fn result(&self) -> Result<Response, Failure> {
         let ids = self.ids.all();
         let read = |read: &Read| self.machine.read(self.session, read, ids);
@@ -92,7 +101,7 @@ impl Clients {
 
     /// Whether the driver builds the reply to these reads on another thread.
     pub(super) fn is_long(&self, reads: &[Read], replica: &Replica) -> bool {
-        let bytes = |read| flow::read_bytes(read, replica.machine.tree());
+        let bytes = |read| read_bytes(read, replica.machine.tree());
         self.defers_from.is_some_and(|from| {
             replica.machine.are_costly(reads) || from <= reads.iter().map(bytes).sum()
         })
@@ -109,7 +118,7 @@ impl Clients {
         let worthwhile = (backlog + 1).saturating_mul(BYTES_PER_FROZEN_WRITE as u64);
         self.defers_from.is_some()
             && read.kind == ReadKind::Children
-            && flow::read_bytes(read, replica.machine.tree()) as u64 >= worthwhile
+            && read_bytes(read, replica.machine.tree()) as u64 >= worthwhile
             // Without a lease, the reply would hold on to the copy until the next renewal.
             && self.conns.get(&conn).is_some_and(|client| client.lease.allows(replica.now))
     }
@@ -162,6 +171,14 @@ impl Clients {
         self.deferred.push_back((conn, deferred));
         replica.out.push(NodeOutput::DeferredReply { conn, tag });
         true
+    }
+
+    pub(in crate::node) fn frozen_bytes(
+        &self,
+        replica: &Replica,
+    ) -> impl Iterator<Item = (ConnId, usize)> {
+        let waiting = self.deferred.iter();
+        waiting.map(|(conn, deferred)| (*conn, deferred.retained_bytes(replica)))
     }
 
     pub(in crate::node) fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {

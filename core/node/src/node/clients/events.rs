@@ -14,8 +14,8 @@ use crate::node::replica::Replica;
 use crate::request::{Acl, WatchCursor};
 use crate::service::acl::Verdicts;
 use crate::service::command::Change;
-use crate::service::watch::Watches;
 use crate::service::watch::history::Past;
+use crate::service::watch::{Audience, Watches};
 
 /// The changes of one entry that have fired watches.
 #[derive(Clone, Default)]
@@ -78,7 +78,7 @@ enum Source {
 struct Reader {
     conn: ConnId,
     ids: Identities,
-    is_zookeeper: bool,
+    audience: Audience,
     verdicts: Verdicts,
 }
 
@@ -87,7 +87,7 @@ impl Events {
     pub(super) fn of_burst(
         conn: ConnId,
         ids: Identities,
-        is_zookeeper: bool,
+        audience: Audience,
         burst: Arc<Burst>,
     ) -> Self {
         let first = |&group: &u32| Reverse([burst.groups[group as usize][0], group, 0]);
@@ -98,7 +98,7 @@ impl Events {
             .flatten()
             .map(first)
             .collect();
-        Self::new(conn, ids, is_zookeeper, Source::Burst { burst, next })
+        Self::new(conn, ids, audience, Source::Burst { burst, next })
     }
 
     /// The events that these watches would have had after `since`; `None` if the history does not
@@ -116,15 +116,15 @@ impl Events {
             since,
             cursor: since.completed().into(),
         };
-        Some(Self::new(conn, ids, false, source))
+        Some(Self::new(conn, ids, Audience::Native, source))
     }
 
-    fn new(conn: ConnId, ids: Identities, is_zookeeper: bool, source: Source) -> Self {
+    fn new(conn: ConnId, ids: Identities, audience: Audience, source: Source) -> Self {
         let verdicts = Verdicts::default();
         let reader = Reader {
             conn,
             ids,
-            is_zookeeper,
+            audience,
             verdicts,
         };
         Self { source, reader }
@@ -188,7 +188,7 @@ impl Events {
 
 impl Reader {
     fn notify(&mut self, cursor: WatchCursor, change: &Change, replica: &mut Replica) {
-        let is_readable = change.is_visible(self.is_zookeeper, |list| {
+        let is_readable = change.is_visible(self.audience, |list| {
             self.verdicts.permits(list, self.ids.all(), Acl::READ)
         });
         replica.spent +=

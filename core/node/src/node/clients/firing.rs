@@ -127,7 +127,7 @@ impl Clients {
         self.watches
             .fire(change, cursor.zxid(), &mut |conn, event| {
                 let may_read = conns.get(&conn).is_some_and(|client| {
-                    change.is_visible(client.is_zookeeper, |list| {
+                    change.is_visible(client.audience(), |list| {
                         acl::permits(list, client.ids.all(), Acl::READ)
                     })
                 });

@@ -2,14 +2,14 @@
 
 use super::Clients;
 use crate::base::id::ConnId;
-use crate::flow;
+use crate::base::rates;
 use crate::node::cause::RefusalCause;
 use crate::node::replica::Replica;
 use crate::request::{Identity, NodeRequest, Request};
 
 #[derive(Clone, Default)]
 pub(super) struct Rates {
-    by_identity: flow::rates::Rates<Identity>,
+    by_identity: rates::Rates<Identity>,
     refused: u64,
 }
 

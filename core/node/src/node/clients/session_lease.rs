@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use super::Clients;
 use super::events::{Burst, Events};
@@ -16,6 +17,7 @@ use crate::node::access::Identities;
 use crate::node::cause::CloseCause;
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
+use crate::request::Reply;
 use crate::wire::message::PeerMessage;
 
 /// Replies and events that one connection may hold back. Beyond this limit it is closed.
@@ -31,6 +33,8 @@ pub(super) struct Lease {
     /// `Time::NEVER` for a connection that needs no lease.
     until: Time,
     held: VecDeque<Held>,
+    /// How many items have left `held`.
+    released: u64,
 }
 
 /// A held output. It is kept small, because many connections may each hold many bursts.
@@ -47,6 +51,7 @@ impl Lease {
         Self {
             until: Time::NEVER,
             held: VecDeque::new(),
+            released: 0,
         }
     }
 
@@ -192,7 +197,7 @@ impl Clients {
         let Some(client) = self.conns.get_mut(&conn) else {
             return true;
         };
-        let (held, is_zookeeper) = (&mut client.lease.held, client.is_zookeeper);
+        let (audience, held) = (client.audience(), &mut client.lease.held);
         let limit = replica.work() + work;
         while let Some(next) = held.pop_front() {
             match next {
@@ -203,9 +208,10 @@ impl Clients {
                         *bytes = bytes.saturating_sub(EVENT_BYTES + event.path.len());
                     }
                     replica.out.push(*output);
+                    client.lease.released += 1;
                 }
                 Held::Burst(burst, ids) => {
-                    let events = Events::of_burst(conn, ids, is_zookeeper, burst);
+                    let events = Events::of_burst(conn, ids, audience, burst);
                     held.push_front(Held::Events(Box::new(events)));
                 }
                 Held::Events(mut events) => {
@@ -213,6 +219,7 @@ impl Clients {
                         held.push_front(Held::Events(events));
                         return false;
                     }
+                    client.lease.released += 1;
                 }
             }
         }
@@ -231,6 +238,23 @@ impl Clients {
 
     pub(in crate::node) const fn held_events(&self) -> &BTreeMap<ConnId, usize> {
         &self.held_events
+    }
+
+    /// The positions of a connection's held outputs, counted since it opened.
+    pub(in crate::node) fn held_range(&self, conn: ConnId) -> Range<u64> {
+        self.conns.get(&conn).map_or(0..0, |client| {
+            let Lease { held, released, .. } = &client.lease;
+            *released..*released + held.len() as u64
+        })
+    }
+
+    /// The replies that have been built, and wait for a lease or behind events.
+    pub(in crate::node) fn held_replies(&self) -> impl Iterator<Item = &Reply> {
+        let held = self.conns.values().flat_map(|client| &client.lease.held);
+        held.filter_map(|held| match held {
+            Held::Output(output) if let NodeOutput::Reply { reply, .. } = &**output => Some(reply),
+            _ => None,
+        })
     }
 
     /// The request for leases that is due, and the leader to send it to.

@@ -188,7 +188,7 @@ impl Trio {
             let mut arrives = self.now + Span::from_ms(delay);
             if let (Some(busy), PeerMessage::Raft(raft)) = (&mut self.narrow_link, &message)
                 && to == FAR
-                && crate::flow::is_bulk(&message)
+                && message.is_bulk()
             {
                 arrives = arrives.max(*busy) + Span(4 * raft.encoded_bytes());
                 *busy = arrives;

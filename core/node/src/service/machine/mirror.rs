@@ -102,6 +102,7 @@ impl Machine {
             path: path.into(),
             acl: new.or(old).and_then(|facts| list(facts.acl)),
             parent_acl: new.is_none().then(parent_acl).flatten(),
+            is_renewal: false,
         });
         if kind != EventKind::NodeDataChanged {
             changes.push(Change {
@@ -109,6 +110,7 @@ impl Machine {
                 path: parent.into(),
                 acl: parent_acl(),
                 parent_acl: None,
+                is_renewal: false,
             });
         }
     }

@@ -368,6 +368,7 @@ impl<'a> Transaction<'a> {
         let (mut facts, old) = znode.open();
         self.permit(&facts, Acl::WRITE)?;
         let old_len = old.map_or(0, <[u8]>::len);
+        let is_renewal = matches!(facts.lifetime(), Lifetime::Ttl(_)) && old == data;
         let bytes = length(data) - length(old);
         let more = Usage { count: 0, bytes };
         self.admit(path, more)?;
@@ -377,7 +378,8 @@ impl<'a> Transaction<'a> {
         facts.mtime_ms = self.now_ms;
         self.change(place, &facts, Edit::Data { data, old_len });
         self.count(path, more);
-        self.changed(EventKind::NodeDataChanged, path, facts.acl);
+        let change = self.changed(EventKind::NodeDataChanged, path, facts.acl);
+        change.is_renewal = is_renewal;
         Ok(Response::Stat(facts.stat(data)))
     }
 
@@ -605,6 +607,7 @@ impl<'a> Transaction<'a> {
             path,
             acl,
             parent_acl: None,
+            is_renewal: false,
         })
     }
 }

@@ -182,6 +182,7 @@ impl Piece {
             path: String::new(),
             acl: None,
             parent_acl: None,
+            is_renewal: false,
         };
         let list = |number: u64| self.lists.get((number as usize).checked_sub(1)?).cloned();
         for _ in 0..self.count {
@@ -232,6 +233,7 @@ mod tests {
             path: String::from(path),
             acl: None,
             parent_acl: None,
+            is_renewal: false,
         }
     }
 
@@ -327,6 +329,7 @@ mod tests {
             let change = Change {
                 kind,
                 parent_acl: parent_acl.filter(|_| kind == NodeDeleted),
+                is_renewal: false,
                 path: paths[at % paths.len()].into(),
                 acl: lists[at / 7 % lists.len()].clone(),
             };

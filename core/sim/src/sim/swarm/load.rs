@@ -1,5 +1,5 @@
-//! A healthy cluster under uneven load. Around each node runs the server's own flow
-//! control (`port`), links have a bandwidth and finite queues (`link`), and a step takes time by
+//! A healthy cluster under uneven load. Around each node runs the server's own flow control
+//! (`port`, `conn`), links have a bandwidth and finite queues (`link`), and a step takes time by
 //! the bytes that it handles.
 //!
 //! To keep a run short, one byte here stands for [`SCALE`] bytes of a server: in limits, values,
@@ -7,6 +7,7 @@
 // See docs/design-rules.md#flow-control.
 
 mod client;
+mod conn;
 mod link;
 mod port;
 mod workload;
@@ -20,6 +21,7 @@ use core::mem;
 use otterkeeper_node::internal::fit_buffers;
 
 use self::client::Client;
+use self::conn::sizes_of;
 use self::link::{Link, length_of};
 use self::port::Port;
 pub use self::workload::Workload;
@@ -94,7 +96,10 @@ pub(super) fn run(seed_run: &mut SeedRun, wanted: Option<Workload>) -> Option<Fa
 /// The share of a memory budget, scaled. It is often the smallest that the workload fits into.
 fn draw_share(workload: Workload, rng: &mut Rng) -> Option<u64> {
     let has_budget = rng.chance(match workload {
-        Workload::StalledReaders | Workload::StalledWriters | Workload::Oversized => 1_000,
+        Workload::StalledReaders
+        | Workload::StalledWriters
+        | Workload::Oversized
+        | Workload::Rereaders => 1_000,
         // Only without a budget can enough writes be pending to saturate a link.
         Workload::LargeWrites => 500,
         // With a budget, its allowance would hide a bug in the turn-taking or in a connection's
@@ -209,15 +214,20 @@ impl Load {
         let (id, now) = (self.hosts[place].id, self.sim.now());
         self.hosts[place].owed = self.hosts[place].owed.saturating_sub(WORK_PER_TICK);
         while self.hosts[place].owed < WORK_PER_TICK
-            && let Some(view) = self.sim.node(id)
+            && let Some(node) = self.sim.members[place].node_mut()
         {
-            let hashed = view.machine().tree().hashed_bytes();
-            let (inputs, work) = self.hosts[place].port.serve(now, view, &mut self.clients);
-            self.hosts[place].owed += work;
-            self.sim.input(id, inputs);
-            if !self.sim.members[place].has_work(now) {
-                return;
+            let host = &mut self.hosts[place];
+            let hashed = node.view().machine().tree().hashed_bytes();
+            host.owed += host.port.serve(now, node, &mut self.clients);
+            node.report_congestion(|conn| host.port.is_congested(conn));
+            if !host.port.needs_step(now) && !self.sim.members[place].has_work(now) {
+                if !host.port.is_busy() {
+                    return;
+                }
+                host.owed += STEP_WORK;
+                continue;
             }
+            self.sim.input(id, host.port.begin_step());
             self.sim.resume(id);
             self.sim.pause(id);
             let tree = self.sim.node(id).map(|view| view.machine().tree());
@@ -231,6 +241,9 @@ impl Load {
                 .unwrap_or_default()
             {
                 self.carry_out(place, output);
+            }
+            if let Some(view) = self.sim.node(id) {
+                self.hosts[place].port.end_step(view, now);
             }
             self.check(place);
         }
@@ -316,6 +329,18 @@ impl Load {
             (
                 "the output of all clients",
                 host.port.unsent() as u64,
+                self.share.unwrap_or(u64::MAX),
+            ),
+            (
+                "replies that wait behind other output",
+                view.held_replies()
+                    .map(|reply| sizes_of(reply).0 as u64)
+                    .sum(),
+                self.share.map_or(u64::MAX, |share| share / 2),
+            ),
+            (
+                "frozen trees",
+                view.frozen_bytes().map(|(_, bytes)| bytes as u64).sum(),
                 self.share.unwrap_or(u64::MAX),
             ),
             (

@@ -74,6 +74,8 @@ fn needs_load(flaw: Flaw) -> bool {
     (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
         || matches!(
             flaw,
-            Flaw::WaitingClientExpires | Flaw::ClosesReadersOnFullLink
+            Flaw::WaitingClientExpires
+                | Flaw::ClosesReadersOnFullLink
+                | Flaw::HeldRepliesNotCounted
         )
 }

@@ -6,7 +6,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
-use otterkeeper_node::flow::is_bulk;
 
 use crate::base::id::{ConnId, NodeId};
 use crate::base::rng::Rng;
@@ -222,7 +221,7 @@ impl Net {
         let mut is_queued = false;
         if let (Some(busy), PacketBody::Peer(message)) = (self.narrow.get_mut(&to), &body)
             && let PeerMessage::Raft(raft) = &**message
-            && is_bulk(message)
+            && message.is_bulk()
             && up
         {
             *busy = now.max(*busy) + PER_BYTE.times(raft.encoded_bytes());

@@ -45,7 +45,7 @@ pub(super) async fn accept(
             let Ok(upgraded) = upgrade.await else { return };
             let accepted = Accepted {
                 stream: Box::new(TokioIo::new(upgraded)),
-                tcp: Some(Socket(arrival.socket)),
+                tcp: Socket(arrival.socket),
                 is_encrypted: arrival.proof.binding.is_some(),
                 address,
                 ids: security.identities(arrival.proof.subject.as_deref()),

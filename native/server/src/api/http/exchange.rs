@@ -17,15 +17,15 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use futures_util::StreamExt;
 use hyper::Request;
-use otterkeeper_node::flow::{Eviction, Input, Output};
+use otterkeeper_node::flow::{Account, Eviction, Input, Output};
 use otterkeeper_node::request;
 use tokio::time::{Sleep, sleep};
 
 use super::arrival::Arrival;
-use super::limits::{Limits, RequestPermit, Waiting};
+use super::limits::{self, Limits, PollPermit, RequestPermit, Waiting};
 use super::metered::Meter;
 use super::refusal::Refusal;
-use crate::driver::Account;
+use crate::driver::NodeHandle;
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 use crate::net::unidentified::Ticket;
@@ -72,6 +72,8 @@ struct InProgress {
     /// Whether an administrator or a member sent it.
     is_exempt: bool,
     waiting: Option<Waiting>,
+    /// Replaces `waiting` once the request waits for a change.
+    poll: Option<PollPermit>,
     input: Input,
     reply: Reply,
 }
@@ -115,7 +117,8 @@ impl Exchange {
     /// Opens the account if the server has a node by now. Call it before hyper is polled.
     pub(super) fn prepare(&self, waker: &Waker) {
         if let Some(node) = self.limits.node() {
-            self.account.get_or_init(|| node.open_account(waker));
+            self.account
+                .get_or_init(|| Account::open(&node.flow(), waker));
         }
     }
 
@@ -136,8 +139,8 @@ impl Exchange {
             ..InProgress::default()
         });
         // A pipelined request can start before the end of the last one was reported.
-        if let Some(account) = self.account.get() {
-            account.report_output(Output::default(), None);
+        if let Some((node, account)) = self.account() {
+            account.report_output(Output::default(), None, || node.now());
         }
     }
 
@@ -168,7 +171,7 @@ impl Exchange {
             reply
         };
         self.update(|request| {
-            (request.input, request.waiting) = (Input::default(), None);
+            (request.input, request.waiting, request.poll) = (Input::default(), None, None);
             request.reply = match reply {
                 // The page's files are part of the program.
                 Reply::Whole(_) if request.access == Some(Access::Page) => Reply::Whole(0),
@@ -206,7 +209,7 @@ impl Exchange {
             state.ticket = None;
         }
 
-        let Some(account) = self.account.get() else {
+        let Some((node, account)) = self.account() else {
             if !awaits_client || taken > 0 || input.has_progressed {
                 state.stall = None;
             }
@@ -232,8 +235,8 @@ impl Exchange {
             taken,
             ..Output::default()
         };
-        account.report_output(output, Some(self.socket()));
-        account.report_input(input);
+        account.report_output(output, Some(&self.socket()), || node.now());
+        account.report_input(input, || node.now());
         Ok(())
     }
 
@@ -241,19 +244,28 @@ impl Exchange {
         Socket(self.arrival.socket)
     }
 
+    fn account(&self) -> Option<(&NodeHandle, &Account)> {
+        self.limits.node().zip(self.account.get())
+    }
+
     fn update<T>(&self, change: impl FnOnce(&mut InProgress) -> T) -> T {
         change(self.state.borrow_mut().request.get_or_insert_default())
     }
 
+    /// The memory of the connection while its request waits.
+    fn waiting_bytes(&self, request: &InProgress) -> usize {
+        let tls = self.arrival.proof.binding.map_or(0, |_| TLS_BYTES);
+        // The handler has a copy of parts of the head.
+        CONNECTION_BYTES + tls + 2 * request.head_bytes
+    }
+
     /// Whether this is a client's request, and the server can afford to let it wait.
     fn lets_wait(&self, request: &mut InProgress) -> bool {
-        if request.waiting.is_none() && request.place.is_some() && self.arrival.may_stay {
-            let tls = self.arrival.proof.binding.map_or(0, |_| TLS_BYTES);
-            // The handler has a copy of parts of the head.
-            let bytes = CONNECTION_BYTES + tls + 2 * request.head_bytes;
-            request.waiting = self.limits.let_wait(bytes);
+        let is_counted = request.waiting.is_some() || request.poll.is_some();
+        if !is_counted && request.place.is_some() && self.arrival.may_stay {
+            request.waiting = self.limits.let_wait(self.waiting_bytes(request));
         }
-        request.waiting.is_some()
+        is_counted || request.waiting.is_some()
     }
 
     /// Refuses a client's request that would have to wait, if the server cannot afford that.
@@ -261,13 +273,30 @@ impl Exchange {
         if self.update(|request| request.place.is_none() || self.lets_wait(request)) {
             return Ok(());
         }
-        let why = if self.arrival.may_stay {
-            "as many requests are waiting as --memory-bytes permits: try again later"
-        } else {
-            turned_away(&self.arrival.address.to_string());
-            "this server has no file descriptors left for a request that must wait: raise LimitNOFILE"
-        };
-        Err(Refusal::unavailable(why))
+        self.check_files()?;
+        Err(limits::no_room_to_wait(self.arrival.address))
+    }
+
+    /// Counts a client's request as a long poll, unless polls have used their part of a limit.
+    fn may_poll(&self, request: &mut InProgress) -> Result<(), Refusal> {
+        let is_new = request.place.is_some() && request.poll.is_none();
+        if let Some(node) = self.limits.node().filter(|_| is_new) {
+            self.check_files()?;
+            request.waiting = None;
+            let (address, bytes) = (self.arrival.address, self.waiting_bytes(request));
+            request.poll = Some(self.limits.let_poll(node, address, bytes)?);
+        }
+        Ok(())
+    }
+
+    fn check_files(&self) -> Result<(), Refusal> {
+        if self.arrival.may_stay {
+            return Ok(());
+        }
+        turned_away(&self.arrival.address.to_string());
+        Err(Refusal::unavailable(
+            "this server has no file descriptors left for a request that must wait: raise LimitNOFILE",
+        ))
     }
 }
 
@@ -312,11 +341,11 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
 /// Waits until the account has room for the reply to this read.
 pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal> {
     let reserve = |exchange: &Rc<Exchange>| {
-        let Some((node, account)) = exchange.limits.node().zip(exchange.account.get()) else {
+        let Some((node, account)) = exchange.account() else {
             return Poll::Ready(Ok(()));
         };
-        let bytes = node.reply_bytes(read).unwrap_or(0);
-        if exchange.update(|state| state.is_exempt) || account.may_build(bytes) {
+        let bytes = node.reply_bytes(read);
+        if exchange.update(|state| state.is_exempt) || account.may_build(bytes, || node.now()) {
             exchange.update(|state| (state.reply, state.waiting) = (Reply::Expected(bytes), None));
             return Poll::Ready(Ok(()));
         }
@@ -329,12 +358,14 @@ pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal
     poll_fn(|_| EXCHANGE.try_with(reserve).unwrap_or(Poll::Ready(Ok(())))).await
 }
 
-/// Releases the memory reserved for a reply, and counts the request as waiting. Refuses it if the
-/// server cannot afford that.
-pub(super) fn begin_waiting() -> Result<(), Refusal> {
+/// Releases the memory reserved for a reply, and counts the request as a long poll. Refuses it if
+/// the server cannot afford that.
+pub(super) fn begin_poll() -> Result<(), Refusal> {
     let begin = |exchange: &Rc<Exchange>| {
-        exchange.update(|request| request.reply = Reply::Unknown);
-        exchange.may_wait().map_err(Refusal::closing)
+        exchange.update(|request| {
+            request.reply = Reply::Unknown;
+            exchange.may_poll(request).map_err(Refusal::closing)
+        })
     };
     EXCHANGE.try_with(begin).unwrap_or(Ok(()))
 }
@@ -349,10 +380,10 @@ pub(super) fn poll_body<T>(
     let Ok(exchange) = EXCHANGE.try_with(Rc::clone) else {
         return poll().map(Ok);
     };
-    let account = exchange.account.get();
-    let account = account.filter(|_| exchange.update(|state| state.place.is_some()));
-    let may_receive =
-        received == length || account.is_none_or(|account| account.may_receive(length));
+    let account = exchange.account();
+    let limited = account.filter(|_| exchange.update(|state| state.place.is_some()));
+    let may_receive = received == length
+        || limited.is_none_or(|(node, account)| account.may_receive(length, || node.now()));
     let piece = if may_receive { poll() } else { Poll::Pending };
     exchange.update(|request| {
         request.input.has_progressed |= piece.is_ready();
@@ -363,11 +394,11 @@ pub(super) fn poll_body<T>(
         Poll::Pending if received == length => {}
         Poll::Pending => exchange.may_wait().map_err(Refusal::closing)?,
         Poll::Ready(None) => exchange.meter.set_unread_body(false),
-        Poll::Ready(Some(_)) => exchange
-            .limits
-            .node()
-            .into_iter()
-            .for_each(|node| node.receiving(received)),
+        Poll::Ready(Some(_)) => {
+            if let Some((node, account)) = account {
+                account.report_progress(received, || node.now());
+            }
+        }
     }
     piece.map(Ok)
 }

@@ -95,8 +95,10 @@ fn accepted(headers: &HeaderMap) -> impl Iterator<Item = (&'static str, &'static
 /// Whether the client has this version of the file already (RFC 9110, section 13.1.2).
 #[cfg(any(feature = "page", feature = "draft", test))]
 fn is_known(headers: &HeaderMap, tag: &str) -> bool {
-    texts(headers, &header::IF_NONE_MATCH)
-        .any(|known| known == "*" || known.strip_prefix("W/").unwrap_or(known) == tag)
+    use headers::{HeaderMapExt, IfNoneMatch};
+
+    let known = headers.typed_get::<IfNoneMatch>().zip(tag.parse().ok());
+    known.is_some_and(|(known, tag)| !known.precondition_passes(&tag))
 }
 
 /// Items of a header that holds a list. Values that are not text are skipped.

@@ -23,7 +23,7 @@ use super::arrival::Arrival;
 use super::exchange::{EXCHANGE, Exchange};
 use super::limits::Limits;
 use super::metered::Metered;
-use crate::driver::describe_eviction;
+use crate::api::transfer::describe_eviction;
 use crate::net::accept::next_unidentified;
 use crate::net::stream::Stream;
 use crate::net::transport::Endpoint;

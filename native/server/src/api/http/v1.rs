@@ -41,7 +41,7 @@ pub(super) fn router() -> Router<SiteHandle> {
         .route("/api/v1/znodes", znodes_routes())
         .route(
             "/api/v1/znodes/",
-            get(znodes::get).layer(map_response(znodes::forbid_caching)),
+            get(znodes::get).layer(map_response(znodes::add_headers)),
         );
     let documented = documented().into_iter();
     documented
@@ -99,7 +99,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 27] {
 
 fn znodes_routes() -> MethodRouter<SiteHandle> {
     let methods = get(znodes::get).put(znodes::put).delete(znodes::delete);
-    methods.layer(map_response(znodes::forbid_caching))
+    methods.layer(map_response(znodes::add_headers))
 }
 
 async fn describe() -> impl IntoResponse {

@@ -141,7 +141,7 @@ impl Client {
             }
             None => true,
         };
-        if let Some(tcp) = tcp.filter(|_| must_reset) {
+        if must_reset {
             tcp.reset_on_close();
         }
     }

@@ -6,16 +6,16 @@ use core::task::{Context, Poll};
 
 use bytes::BufMut;
 use otterkeeper_client::internal::EARLY_PING;
-use otterkeeper_node::flow::Input;
+use otterkeeper_node::flow::{BEFORE_SESSION_BYTES, Buffered};
 use otterkeeper_node::request::Request;
 use otterkeeper_node::wire::client::{ClientFrame, encode_client};
 use tokio::io::AsyncReadExt;
 use tokio::time::Instant;
 
 use super::ending::End;
-use super::frames::Inbox;
+use super::frames::{Announced, Inbox};
 use super::{Client, PONG};
-use crate::api::transfer::{self, BEFORE_SESSION_BYTES, Broken, Sender};
+use crate::api::transfer::{self, Broken};
 use crate::net::socket::closes_at_once;
 use crate::telemetry::incidents::Incident;
 
@@ -28,71 +28,49 @@ const KEPT_BYTES: usize = 4 << 10;
 impl Client {
     /// Does everything that can be done without waiting.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        self.out.borrow_mut().asleep = None;
-        let is_reading = match self.advance(cx) {
-            Ok(is_reading) => is_reading,
-            Err(end) => return Poll::Ready(end),
-        };
-        self.inbox.shrink();
-        let waiting = self.held.as_ref().map(|held| held.length);
-        let waiting = waiting.or(self.decoding.as_ref().map(|(_, length)| *length));
-        self.account.report_input(Input {
-            bytes: self.inbox.len() + waiting.unwrap_or(0),
-            has_progressed: mem::take(&mut self.has_received),
-            awaits_client: is_reading && self.inbox.len() > 0,
-        });
-        let mut out = self.out.borrow_mut();
-        if let Some(ms) = out.session_ms.filter(|_| !is_reading) {
-            let conn = (&self.node, self.id);
-            self.pause
-                .poll(cx, conn, self.tcp, ms, out.buffer.is_backlog());
+        self.out.borrow_mut().flow.begin();
+        if let Err(end) = self.advance(cx) {
+            return Poll::Ready(end);
         }
-        out.asleep = Some(cx.waker().clone());
+        self.inbox.shrink();
+        let buffered = self.inbox.len() + self.decoding.as_ref().map_or(0, |(_, length)| *length);
+        let flow = &mut self.out.borrow_mut().flow;
+        if let Some(time) = flow.sleep(buffered, cx.waker(), &self.tcp, &self.node) {
+            self.flow_timer.wake_at(time, &self.node, cx);
+        }
         Poll::Pending
     }
 
-    /// Returns whether the connection now waits for its client's next request.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         if self.ending.is_none() {
             match self.exchange(cx) {
                 // Earlier requests of the client still get their replies.
                 Err(end @ (End::Left(_) | End::CutOff(..))) => self.ending = Some(Box::new(end)),
                 other => return other,
             }
-            (self.inbox, self.held) = (Inbox::default(), None);
-            self.account.finish_request();
-            self.account.stop_waiting();
+            self.inbox = Inbox::default();
+            self.out.borrow_mut().flow.drop_input();
         }
         self.write(cx)?;
-        let is_written = self.out.borrow().buffer.unsent().is_empty();
-        self.ending
-            .take_if(|_| is_written)
-            .map_or(Ok(false), |end| Err(*end))
+        let is_written = self.out.borrow().flow.unsent() == 0;
+        let end = self.ending.take_if(|_| is_written);
+        end.map_or(Ok(()), |end| Err(*end))
     }
 
-    fn exchange(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+    fn exchange(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         loop {
             self.watch_timer(cx)?;
             self.write(cx)?;
-            if self.poll_decoded(cx)? || self.release_held() || self.take_messages()? {
+            if self.poll_decoded(cx)?
+                || self.pass_held()
+                || self.take_ping()?
+                || self.take_messages()?
+            {
                 continue;
             }
-            if self.account.is_read_waiting() && self.take_pings(cx)? {
-                continue;
-            }
-            if !self.may_read() || !self.may_receive()? {
-                return Ok(false);
-            }
-            if let Some(head) = self.inbox.skip_longer_than(self.message_limit()) {
-                self.refuse_too_long(&head)?;
-                continue;
-            }
-            // A client that keeps the socket full must yield to other connections.
-            if self.last_read >= READ_BYTES && !self.node.turns().take(self.last_read, cx.waker()) {
-                return Ok(false);
-            }
-            if self.read(cx)?.is_pending() {
-                return Ok(true);
+            let size = self.read_size()?;
+            if size == 0 || !self.skip_too_long()? && self.read(cx, size)?.is_pending() {
+                return Ok(());
             }
         }
     }
@@ -126,7 +104,7 @@ impl Client {
         }
         // The client's pings may be stuck after more requests than the inbox holds. The node
         // answers this one only under the lease, so the client still leaves an isolated member.
-        if is_due && out.sends_parts() && self.account.is_read_waiting() {
+        if is_due && out.sends_parts() && out.flow.is_read_waiting() {
             out.owes_empty_part = true;
             drop(out);
             self.node.request(self.id, PONG, Request::Ping);
@@ -136,26 +114,18 @@ impl Client {
 
     fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         let out = &mut *self.out.borrow_mut();
-        if out.buffer.is_backlog() && out.closing.is_some_and(closes_at_once) {
+        if out.flow.has_backlog() && out.closing.is_some_and(closes_at_once) {
             return Err(End::Late);
         }
-        if let Some(tcp) = self.tcp.filter(|_| out.is_sent_away) {
-            tcp.buffer_much();
+        if out.is_sent_away {
+            self.tcp.buffer_much();
         }
-        let sender = Sender {
-            node: &self.node,
-            account: &self.account,
-            conn: Some(self.id),
-            socket: self.tcp,
-            is_alive_by_reading: !self.options.heartbeat,
-        };
-        if !sender.write(&mut self.stream, &mut out.buffer, &mut out.window, cx)? {
+        let (conn, stream) = ((&self.node, Some(self.id)), (&mut self.stream, self.tcp));
+        if !transfer::write(&mut out.flow, conn, stream, cx)? {
             return Ok(());
         }
-        out.window.drained();
-        out.buffer.clear();
-        if out.buffer.bytes.capacity() > KEPT_BYTES {
-            out.buffer.bytes = Vec::new();
+        if out.flow.output().capacity() > KEPT_BYTES {
+            *out.flow.output() = Vec::new();
         }
         if out.closing.is_some() {
             Err(End::Closed)
@@ -166,11 +136,14 @@ impl Client {
         }
     }
 
-    pub(super) fn may_read(&self) -> bool {
+    /// Whether the protocol is in a state in which the client may send a message.
+    fn expects_message(&self) -> bool {
         let out = self.out.borrow();
-        let waits = out.connecting || self.held.is_some() || self.decoding.is_some();
-        let is_ending = out.closing.is_some() || out.is_sent_away;
-        out.window.admits(out.buffer.unsent().len()) && !waits && !is_ending
+        self.decoding.is_none() && out.closing.is_none() && !out.is_sent_away
+    }
+
+    fn wants_message(&self) -> bool {
+        self.out.borrow().flow.wants_request() && self.expects_message()
     }
 
     const fn message_limit(&self) -> usize {
@@ -184,7 +157,7 @@ impl Client {
     /// Handles the messages that have arrived. Returns whether there was one.
     fn take_messages(&mut self) -> Result<bool, End> {
         let mut has_taken = false;
-        while self.may_read()
+        while self.wants_message()
             && let Some(message) = self.inbox.next(self.message_limit())?
         {
             self.submit(message)?;
@@ -193,66 +166,69 @@ impl Client {
         Ok(has_taken)
     }
 
-    /// Handles pings and pongs while a read waits. A `ping` request overtakes the read only if the
-    /// client has asked for that. Returns whether anything happened.
-    fn take_pings(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        if !self.out.borrow().buffer.unsent().is_empty() {
+    /// Handles a ping or a pong after a read that waits. Returns whether there was one.
+    fn take_ping(&mut self) -> Result<bool, End> {
+        let out = self.out.borrow();
+        if !out.flow.looks_for_pings() {
             return Ok(false);
         }
-        // The node answers it like any other: under the lease, and after all earlier events. So it
-        // overtakes only requests that the node has not seen.
-        let may_pass = self.options.early_pongs && self.out.borrow().window.unanswered() == 0;
-        let request = may_pass.then(|| {
+        let request = out.flow.may_ping_overtake().then(|| {
             encode_client(&ClientFrame {
                 id: EARLY_PING,
                 request: Request::Ping,
             })
         });
-        if let Some(message) = self.inbox.next_ping(request.as_deref())? {
-            self.submit(message)?;
-            return Ok(true);
-        }
-        let has_room = self.inbox.len() < self.account.read_size(READ_BYTES, 0);
-        Ok(has_room && self.read(cx)?.is_ready())
-    }
-
-    /// Whether more may be read of the message that is arriving.
-    fn may_receive(&self) -> Result<bool, End> {
-        let announced = self.inbox.announced();
-        let too_long = |why: String| End::CutOff(Incident::LongRequest, why.into());
-        let limit = self.message_limit();
-        let is_too_long = announced.length > limit;
-        if is_too_long && !(self.has_session && announced.is_skippable) {
-            return Err(too_long(if self.has_session {
-                format!("a message is longer than {limit} bytes, four times --request-bytes")
-            } else {
-                transfer::too_long_before_session(announced.length)
-            }));
-        }
-        if announced.length == 0 {
-            return Ok(true);
-        }
-        let (conn, window) = ((&self.node, self.id), &self.out.borrow().window);
-        let is_allowed = transfer::is_length_allowed(conn, window, announced.length);
-        // The final length of a fragmented message is unknown.
-        let most = if announced.may_grow {
-            limit
-        } else {
-            announced.length
+        drop(out);
+        let Some(message) = self.inbox.next_ping(request.as_deref())? else {
+            return Ok(false);
         };
-        Ok(is_allowed.map_err(too_long)? && (is_too_long || self.account.may_receive(most)))
+        self.submit(message).map(|()| true)
     }
 
-    fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
-        self.node.receiving(self.inbox.len());
+    fn read_size(&self) -> Result<usize, End> {
+        if !self.expects_message() {
+            return Ok(0);
+        }
+        let too_long = |why: String| End::CutOff(Incident::LongRequest, why.into());
+        let (announced, limit) = (self.inbox.announced(), self.message_limit());
+        let is_too_long = announced.length > limit;
+        if is_too_long && self.has_session && !announced.is_skippable && self.wants_message() {
+            let why = format!("a message is longer than {limit} bytes, four times --request-bytes");
+            return Err(too_long(why));
+        }
+        let input = Buffered {
+            bytes: self.inbox.len(),
+            announced: announced.length,
+            needed: match announced {
+                _ if is_too_long => 0,
+                // The final length of a fragmented message is unknown.
+                Announced {
+                    may_grow: true,
+                    length: 1..,
+                    ..
+                } => limit,
+                _ => announced.length,
+            },
+            missing: self.inbox.missing(),
+        };
+        let size = self.out.borrow_mut().flow.read_size(input, &self.node);
+        size.map_err(|request| too_long(transfer::describe_too_long(request)))
+    }
+
+    /// Refuses a message that is too long to be kept. Returns whether there was one.
+    fn skip_too_long(&mut self) -> Result<bool, End> {
+        if !self.wants_message() {
+            return Ok(false);
+        }
+        let head = self.inbox.skip_longer_than(self.message_limit());
+        head.map_or(Ok(false), |head| self.refuse_too_long(&head).map(|()| true))
+    }
+
+    fn read(&mut self, cx: &mut Context<'_>, most: usize) -> Result<Poll<()>, End> {
         // Memory grows with the bytes that have arrived, never with the length that a frame claims.
         let usual = self.inbox.bytes.len().clamp(READ_BYTES, LONG_READ_BYTES);
-        let missing = self.inbox.missing();
-        let size = self
-            .account
-            .read_size(usual.min(missing.max(READ_BYTES)), missing);
+        let size = most.min(usual).min(self.inbox.missing().max(READ_BYTES));
         self.inbox.bytes.reserve(size);
-        self.last_read = 0;
         let mut room = (&mut self.inbox.bytes).limit(size);
         let Poll::Ready(length) = pin!(self.stream.read_buf(&mut room)).poll(cx)? else {
             return Ok(Poll::Pending);
@@ -261,7 +237,8 @@ impl Client {
             return Err(Broken::Gone.into());
         }
         self.inbox.drop_skipped();
-        (self.last_read, self.has_received) = (length, true);
+        let flow = &mut self.out.borrow_mut().flow;
+        flow.received(length, self.inbox.len(), &self.node);
         self.node.count_bytes(self.id, length);
         Ok(Poll::Ready(()))
     }

@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use otterkeeper_node::flow::Policy;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::OpCode;
 
 use super::frames::{PING, TEXT};
@@ -13,8 +14,8 @@ pub(crate) struct Options {
     /// Whether only the program's own messages keep its session alive. A browser answers pings and
     /// empties the socket even for a page that hangs.
     pub(super) heartbeat: bool,
-    /// Whether a binary ping with the ID 0 may overtake a read that waits for memory.
-    pub(super) early_pongs: bool,
+    /// Whether a binary ping with the ID 0 may overtake a read that waits.
+    early_pongs: bool,
     /// Whether a long binary reply is sent as several messages.
     pub(super) parts: bool,
     /// Whether a binary client is informed of how many replies its session keeps.
@@ -43,6 +44,15 @@ impl Options {
             reply_cache: has("reply_cache"),
             level: has("level"),
             takes_token,
+        }
+    }
+
+    /// The flow control of a connection that has not chosen its encoding yet.
+    pub(super) const fn policy(self) -> Policy {
+        Policy {
+            is_alive_by_reading: !self.heartbeat,
+            accepts_early_pongs: self.early_pongs,
+            is_json: true,
         }
     }
 

@@ -1,16 +1,14 @@
-//! The output half of a connection: it turns the node's replies and events into frames, and counts
-//! the unanswered requests.
+//! The output half of a connection: it turns the node's replies and events into frames.
 
 use core::cell::RefCell;
 use core::mem;
-use core::task::Waker;
 use std::rc::Rc;
 
 use bytes::Bytes;
 use otterkeeper_client::internal::{EMPTY_PART, PART_BYTES};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::config::FEATURE_LEVEL;
-use otterkeeper_node::flow::{SendBuffer, Window};
+use otterkeeper_node::flow::Connection;
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchCursor, WatchEvent};
 use otterkeeper_node::wire::client::{ServerFrame, encode_server};
@@ -35,13 +33,7 @@ pub(super) enum Encoding {
 /// Frames that wait to be sent.
 pub(super) struct Outbox {
     pub(super) encoding: Encoding,
-    pub(super) buffer: SendBuffer,
-    pub(super) window: Window,
-    /// Set while the connection's task sleeps.
-    pub(super) asleep: Option<Waker>,
-    /// Whether `connect` has no reply yet. Nothing is read until then, because the node accepts no
-    /// other request.
-    pub(super) connecting: bool,
+    pub(super) flow: Connection,
     /// Timeout of the session in milliseconds, once it is open.
     pub(super) session_ms: Option<u32>,
     /// A description of the size limit on a write, as of the last long request.
@@ -58,14 +50,11 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub(super) fn new(window: Window, accepts_parts: bool) -> Self {
+    pub(super) fn new(flow: Connection, accepts_parts: bool) -> Self {
         Self {
             too_long: String::new(),
             encoding: Encoding::Json,
-            buffer: SendBuffer::default(),
-            window,
-            asleep: None,
-            connecting: false,
+            flow,
             session_ms: None,
             zxid: Index(0),
             closing: None,
@@ -73,6 +62,11 @@ impl Outbox {
             accepts_parts,
             owes_empty_part: false,
         }
+    }
+
+    pub(super) const fn set_encoding(&mut self, encoding: Encoding) {
+        self.encoding = encoding;
+        self.flow.policy.is_json = matches!(encoding, Encoding::Json);
     }
 
     pub(super) fn sends_parts(&self) -> bool {
@@ -91,20 +85,14 @@ impl Outbox {
         binary: impl FnOnce() -> ServerFrame,
     ) -> usize {
         match self.encoding {
-            Encoding::Json => frames::push_owned(&mut self.buffer.bytes, TEXT, json().into()),
+            Encoding::Json => frames::push_owned(self.flow.output(), TEXT, json().into()),
             Encoding::Binary => self.push(BINARY, &encode_server(&binary())),
         }
     }
 
     /// Queues a frame with this payload, and returns its length.
     pub(super) fn push(&mut self, opcode: OpCode, payload: &[u8]) -> usize {
-        frames::push(&mut self.buffer.bytes, opcode, payload)
-    }
-
-    fn wake(&mut self) {
-        if let Some(waker) = self.asleep.take() {
-            waker.wake();
-        }
+        frames::push(self.flow.output(), opcode, payload)
     }
 }
 
@@ -127,13 +115,17 @@ impl Sink {
             if mem::take(&mut out.owes_empty_part) {
                 out.push(BINARY, &EMPTY_PART);
             }
+            // The level may have been announced.
+            if out.flow.unsent() > 0 {
+                out.flow.add_output();
+            }
             return;
         }
-        out.connecting = false;
         out.zxid = out.zxid.max(reply.zxid);
         let is_connected = matches!(reply.result, Ok(Response::Connected { .. }));
         if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
             out.session_ms = Some(*timeout_ms);
+            out.flow.open_session(*timeout_ms);
         }
         let cause = match reply.result {
             Err(Error::MarshallingError) => Some(format!("the request is {}", out.too_long)),
@@ -155,13 +147,13 @@ impl Sink {
                 let frame = encode_server(&ServerFrame::Reply { id: tag, reply });
                 // A cause belongs to the very next message.
                 if out.splits(frame.len()) && cause.is_none() {
-                    frames::push_parts(&mut out.buffer.bytes, frame.into())
+                    frames::push_parts(out.flow.output(), frame.into())
                 } else {
                     out.push(BINARY, &frame)
                 }
             }
         };
-        out.window.answer(length);
+        out.flow.add_reply(length);
         if is_connected && self.wants_reply_cache && out.encoding == Encoding::Binary {
             let cache = self.node.with_view(|view| view.machine().reply_cache());
             out.push(BINARY, &encode_server(&ServerFrame::ReplyCache(cache)));
@@ -243,14 +235,13 @@ impl ClientSink for Sink {
             Encoding::Binary => BINARY,
         };
         out.zxid = out.zxid.max(zxid);
-        // The reply was delayed by its builder thread, so the lease must be checked again.
-        out.buffer.block(out.window.limits());
+        out.flow.mark_delayed();
         let length = if out.splits(reply.len()) {
-            frames::push_parts(&mut out.buffer.bytes, reply)
+            frames::push_parts(out.flow.output(), reply)
         } else {
-            frames::push_owned(&mut out.buffer.bytes, opcode, reply)
+            frames::push_owned(out.flow.output(), opcode, reply)
         };
-        out.window.answer(length);
+        out.flow.add_reply(length);
     }
 
     /// The only such replies are refusals, and their bytes are the reason.
@@ -269,14 +260,14 @@ impl ClientSink for Sink {
                 reply: Reply { zxid, result },
             },
         );
-        out.window.answer(length);
+        out.flow.add_reply(length);
     }
 
     fn event(&mut self, event: WatchEvent, cursor: WatchCursor) {
         let json = || json::with_cursor(&json::encode_event(&event), cursor);
-        self.out
-            .borrow_mut()
-            .push_frame(json, || ServerFrame::Event(event.clone()));
+        let mut out = self.out.borrow_mut();
+        out.push_frame(json, || ServerFrame::Event(event.clone()));
+        out.flow.add_output();
     }
 
     fn hangup(&mut self, cause: CloseCause) {
@@ -285,32 +276,16 @@ impl ClientSink for Sink {
         self.announce(&mut out, cause);
         out.push_frame(|| bye(reason, cause), || ServerFrame::Bye(reason));
         out.closing = Some(reason);
-        out.wake();
+        out.flow.wake();
     }
 
     fn send_away(&mut self) {
         let mut out = self.out.borrow_mut();
         out.is_sent_away = true;
-        out.wake();
+        out.flow.wake();
     }
 
     fn is_congested(&self) -> bool {
-        !self.out.borrow().buffer.unsent().is_empty()
-    }
-
-    fn take_waker(&mut self) -> Option<Waker> {
-        self.out.borrow_mut().asleep.take()
-    }
-
-    fn postpone(&mut self) {
-        self.out.borrow_mut().buffer.postpone();
-    }
-
-    fn resume(&mut self) {
-        self.out.borrow_mut().wake();
-    }
-
-    fn flush(&mut self) {
-        self.out.borrow_mut().wake();
+        self.out.borrow().flow.unsent() > 0
     }
 }

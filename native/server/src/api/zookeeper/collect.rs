@@ -85,7 +85,7 @@ impl Server {
         facts.sent = packets.1 - forgotten.1;
         for (address, out) in self.connections.borrow().values() {
             let out = out.borrow();
-            facts.outstanding += out.window.unanswered();
+            facts.outstanding += out.flow.unanswered();
             facts.connections.push(out.shown(address.clone()));
         }
         facts.conf = self.conf.clone();

@@ -1,6 +1,6 @@
 //! One TCP connection of a ZooKeeper client: it splits the input into frames, passes all of them to
 //! the node, and writes all available replies with one call. An idle connection holds no buffers.
-//! It knows when to stop reading and when to close, but not what requests mean.
+//! The core's [`flow::Connection`] decides when it reads, passes on and writes.
 
 mod login;
 mod outbox;
@@ -22,7 +22,8 @@ use std::time::Instant;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use otterkeeper_node::base::id::{ConnId, Index};
-use otterkeeper_node::flow::Input;
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::flow::{self, Buffered, Incoming, Policy};
 use otterkeeper_node::node::{CloseReason, NodeInput};
 use otterkeeper_node::request::{Error, Identity, NodeRequest, Request};
 use tokio::io::AsyncReadExt;
@@ -38,8 +39,7 @@ use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
 use crate::api::memory::{ClientProtocol, OpenConnection};
 use crate::api::parts;
-use crate::api::transfer::{self, BEFORE_SESSION_BYTES, Broken};
-use crate::driver::{Account, PauseTimer};
+use crate::api::transfer::{self, Broken, Timer};
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 use crate::net::stream::Stream;
@@ -54,8 +54,12 @@ use crate::telemetry::zookeeper_metrics::{BYTES_RECEIVED, DROPPED, RESUMED};
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 /// The maximum bytes of one read. One buffer of this size serves all connections.
 const READ_BYTES: usize = 64 << 10;
-/// Bytes that a connection may read without taking a turn.
-const FREE_BYTES: usize = 16 << 10;
+/// Pings have a fixed xid, so clients accept a pong before the replies to earlier requests.
+const POLICY: Policy = Policy {
+    is_alive_by_reading: true,
+    accepts_early_pongs: true,
+    is_json: false,
+};
 
 /// The buffer that a server's connections read into, one at a time.
 pub(super) type Scratch = RefCell<BytesMut>;
@@ -111,9 +115,10 @@ pub(super) async fn run(
 ) {
     let _served = server.node.serving();
     let _counted = OpenConnection::new(ClientProtocol::ZooKeeper, stream.is_encrypted());
-    let account = poll_fn(|cx| Poll::Ready(server.node.open_account(cx.waker()))).await;
+    let waker = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
+    let flow = flow::Connection::new(&server.node.flow(), POLICY, &waker);
     let login = server.node.limits().login;
-    let out = Rc::new(RefCell::new(Outbox::new(server.node.open_window())));
+    let out = Rc::new(RefCell::new(Outbox::new(flow)));
     Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
         server,
@@ -122,7 +127,6 @@ pub(super) async fn run(
         address,
         ids,
         ticket,
-        account,
         rest: BytesMut::new(),
         out,
         stage: Stage::Fresh,
@@ -131,10 +135,7 @@ pub(super) async fn run(
         pong_timer: None,
         marks: VecDeque::new(),
         seen: Index(0),
-        held: None,
-        last_read: 0,
-        has_received: false,
-        pause: PauseTimer::default(),
+        timer: Timer::default(),
     };
     let end = conn.serve().await;
     if let Stage::Open(id) = conn.stage {
@@ -170,7 +171,6 @@ struct Connection {
     ids: Vec<Identity>,
     /// Released with the first packet or word.
     ticket: Ticket,
-    account: Account,
     /// Bytes that were read and not yet passed on: part of a frame, or frames that must wait.
     rest: BytesMut,
     out: Rc<RefCell<Outbox>>,
@@ -186,22 +186,7 @@ struct Connection {
     marks: VecDeque<(u64, Instant)>,
     /// The highest zxid that the client had seen when it connected.
     seen: Index,
-    /// The next request, if it waits for its turn or for room at the node. ZooKeeper's clients
-    /// before 3.7 do not know the error for a server under load.
-    held: Option<Box<Ask>>,
-    /// The bytes that the last read brought.
-    last_read: usize,
-    /// Whether bytes have arrived since the last report to the account.
-    has_received: bool,
-    pause: PauseTimer,
-}
-
-/// A request on its way to the node.
-struct Ask {
-    tag: Tag,
-    request: NodeRequest,
-    length: usize,
-    is_write: bool,
+    timer: Timer,
 }
 
 /// How many pipelined requests are looked at in advance.
@@ -233,115 +218,86 @@ impl Connection {
         }
     }
 
+    /// Does everything that can be done without waiting.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        match self.advance(cx) {
-            Ok(is_reading) => {
-                self.account.report_input(Input {
-                    bytes: self.rest.len() + self.held.as_ref().map_or(0, |ask| ask.length),
-                    has_progressed: core::mem::take(&mut self.has_received),
-                    awaits_client: is_reading && !self.rest.is_empty(),
-                });
-                self.out.borrow_mut().asleep = Some(cx.waker().clone());
-                Poll::Pending
-            }
-            Err(end) => Poll::Ready(end),
+        self.out.borrow_mut().flow.begin();
+        if let Err(end) = self.advance(cx) {
+            return Poll::Ready(end);
         }
+        let (node, flow) = (&self.server.node, &mut self.out.borrow_mut().flow);
+        if let Some(time) = flow.sleep(self.rest.len(), cx.waker(), &self.socket(), node) {
+            self.timer.wake_at(time, node, cx);
+        }
+        Poll::Pending
     }
 
-    /// Does everything that can be done without waiting. On return the task is registered with the
-    /// socket, the timer and the out-buffer, which can bring more work. Returns whether it waits
-    /// for the next request.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        self.out.borrow_mut().asleep = None;
+    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         loop {
             self.write(cx)?;
             self.watch_limit(cx)?;
-            if let (Stage::Open(id), Some(ask)) = (self.stage, self.held.take())
-                && self.pass_on(id, *ask)
+            if self.pass_held()
+                || self.poll_login(cx)
+                || self.pass_ping(cx)
+                || self.decode_rest()?
             {
-                self.account.finish_request();
                 continue;
             }
-            if self.poll_login(cx) || self.account.is_read_waiting() && self.answer_pings(cx)? {
-                continue;
-            }
-            if !self.may_read() {
-                break;
-            }
-            if !self.rest.is_empty() {
-                let mut rest = core::mem::take(&mut self.rest);
-                let decoded = self.decode_frames(&mut rest);
-                self.rest = rest;
-                if decoded? {
-                    continue;
-                }
-            }
-            if !self.may_receive()? {
-                break;
-            }
-            // A client that keeps the socket full must yield to the others.
-            let is_bulk = self.last_read >= FREE_BYTES;
-            if is_bulk && !self.server.node.turns().take(self.last_read, cx.waker()) {
-                break;
-            }
-            if self.read(cx)?.is_pending() {
-                return Ok(true);
+            let size = self.read_size()?;
+            if size == 0 || self.read(cx, size)?.is_pending() {
+                return Ok(());
             }
         }
-        let out = self.out.borrow();
-        if let (Stage::Open(id), Phase::Open | Phase::Parting) = (self.stage, out.phase) {
-            let conn = (&self.server.node, id);
-            let socket = Some(self.socket());
-            self.pause
-                .poll(cx, conn, socket, out.session.1, out.buffer.is_backlog());
-        }
-        Ok(false)
     }
 
-    /// Whether a packet has been read that the node does not have yet.
-    fn is_waiting(&self) -> bool {
-        self.held.is_some() || self.sasl.is_checking()
+    /// Passes on the request that has waited, if it may go now. Returns whether it has gone.
+    fn pass_held(&self) -> bool {
+        let Stage::Open(id) = self.stage else {
+            return false;
+        };
+        let node = &self.server.node;
+        let admitted = self.out.borrow_mut().flow.admit_held(node);
+        admitted.map(|request| node.pass_on(id, request)).is_some()
     }
 
-    fn may_read(&self) -> bool {
-        let out = self.out.borrow();
-        let has_room = out.window.admits(out.buffer.unsent().len());
+    /// Whether the protocol is in a state in which the client may send a packet.
+    fn expects_packet(&self, out: &Outbox) -> bool {
         match self.stage {
             Stage::Fresh => true,
-            Stage::Open(_) => out.phase == Phase::Open && has_room && !self.is_waiting(),
+            Stage::Open(_) => out.phase == Phase::Open && !self.sasl.is_checking(),
             Stage::Word(_) | Stage::Ending => false,
         }
     }
 
-    /// The length of the frame that has begun to arrive, once that is known. It has been checked.
-    fn announced(&self) -> Option<usize> {
-        Some(u32::from_be_bytes(*self.rest.first_chunk()?) as usize)
+    fn wants_packet(&self) -> bool {
+        let out = self.out.borrow();
+        out.flow.wants_request() && self.expects_packet(&out)
     }
 
-    /// Whether more may be read of the frame that has begun to arrive.
-    fn may_receive(&self) -> Result<bool, End> {
-        let (Stage::Open(id), Some(length)) = (self.stage, self.announced()) else {
-            return Ok(true);
-        };
-        let window = &self.out.borrow().window;
-        let is_allowed = transfer::is_length_allowed((&self.server.node, id), window, length)
-            .map_err(|why| End::CutOff(Incident::LongRequest, why))?;
-        Ok(is_allowed && self.account.may_receive(length))
-    }
-
-    /// The most bytes to read at once, if `missing` are known to belong to the present frame.
-    fn read_size(&self, usual: usize, missing: usize) -> usize {
-        if self.stage == Stage::Fresh {
-            BEFORE_SESSION_BYTES
-        } else if self.last_read < FREE_BYTES {
-            self.account.read_size(FREE_BYTES, missing)
-        } else {
-            self.account.read_size(usual, missing)
+    /// The frame that has begun to arrive.
+    fn buffered(&self) -> Buffered {
+        let length = self
+            .rest
+            .first_chunk()
+            .map(|bytes| u32::from_be_bytes(*bytes) as usize);
+        Buffered {
+            bytes: self.rest.len(),
+            announced: length.unwrap_or(0),
+            needed: length.unwrap_or(0),
+            missing: length.map_or(0, |length| (4 + length).saturating_sub(self.rest.len())),
         }
     }
 
-    /// Reads once, and passes on the complete frames that this brings.
-    fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
+    fn read_size(&self) -> Result<usize, End> {
+        let mut out = self.out.borrow_mut();
+        if !self.expects_packet(&out) {
+            return Ok(0);
+        }
+        let size = out.flow.read_size(self.buffered(), &self.server.node);
+        size.map_err(|long| End::CutOff(Incident::LongRequest, transfer::describe_too_long(long)))
+    }
+
+    /// Reads up to `size` bytes, and passes on the complete frames that this brings.
+    fn read(&mut self, cx: &mut Context<'_>, size: usize) -> Result<Poll<()>, End> {
         if self.rest.is_empty() {
             let server = Rc::clone(&self.server);
             let mut scratch = server.scratch.borrow_mut();
@@ -349,7 +305,7 @@ impl Connection {
             if scratch.capacity() < READ_BYTES / 4 {
                 scratch.reserve(READ_BYTES);
             }
-            let read = self.fill(cx, &mut scratch, self.read_size(READ_BYTES, 0))?;
+            let read = self.fill(cx, &mut scratch, size)?;
             if read.is_ready() {
                 self.borrow_buffer();
                 self.decode_frames(&mut scratch)?;
@@ -359,13 +315,10 @@ impl Connection {
         }
         // Part of a frame is here already. Memory grows with the bytes that have arrived, never
         // with the length that the frame claims.
-        let end = self.announced().map_or(0, |length| 4 + length);
         let mut rest = core::mem::take(&mut self.rest);
         let before = rest.len();
-        self.server.node.receiving(before);
         rest.reserve(before.clamp(4 << 10, READ_BYTES));
-        let missing = end.saturating_sub(before);
-        let read = self.fill(cx, &mut rest, self.read_size(missing + READ_BYTES, missing));
+        let read = self.fill(cx, &mut rest, size);
         if matches!(read, Ok(Poll::Ready(()))) {
             self.decode_frames(&mut rest)?;
         }
@@ -385,16 +338,16 @@ impl Connection {
         buffer: &mut BytesMut,
         most: usize,
     ) -> Result<Poll<()>, End> {
-        self.last_read = 0;
         let mut room = buffer.limit(most);
         let read = pin!(self.stream.read_buf(&mut room)).poll(cx);
         match read? {
             Poll::Ready(0) => Err(End::Gone),
             Poll::Ready(len) => {
-                (self.last_read, self.has_received) = (len, true);
+                let node = &self.server.node;
+                self.out.borrow_mut().flow.received(len, buffer.len(), node);
                 BYTES_RECEIVED.add(len as u64);
                 if let Stage::Open(id) = self.stage {
-                    self.server.node.count_bytes(id, len);
+                    node.count_bytes(id, len);
                 }
                 Ok(Poll::Ready(()))
             }
@@ -402,13 +355,23 @@ impl Connection {
         }
     }
 
-    /// Passes on the complete frames at the front of `buffer`, as long as the connection may read.
-    /// Returns whether there was one.
+    /// Passes on the frames that have waited. Returns whether there was one.
+    fn decode_rest(&mut self) -> Result<bool, End> {
+        if self.rest.is_empty() || !self.wants_packet() {
+            return Ok(false);
+        }
+        let mut rest = core::mem::take(&mut self.rest);
+        let decoded = self.decode_frames(&mut rest);
+        self.rest = rest;
+        decoded
+    }
+
+    /// Passes on the complete frames at the front of `buffer`, as long as the connection wants
+    /// them. Returns whether there was one.
     fn decode_frames(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
-        let before = self.out.borrow().window.asked();
-        let now = self.server.node.now();
+        let (before, now) = (buffer.len(), self.server.node.now());
         let mut prefetched = 0_usize;
-        while self.may_read() {
+        while self.wants_packet() {
             if prefetched == 0 {
                 prefetched = self.prefetch(buffer);
             }
@@ -423,25 +386,11 @@ impl Connection {
                 return Ok(true);
             }
             let length = self.checked(i32::from_be_bytes(length))?;
-            if buffer.len() < 4 + length {
+            let Some(frame) = buffer.get(4..4 + length) else {
                 break;
-            }
-            if let Stage::Open(id) = self.stage
-                && let Some((xid, path)) = decode::get_data(&buffer[4..4 + length])
-                && self.server.node.read_data(now, id, path, |reply| {
-                    let bytes = reply
-                        .result
-                        .as_ref()
-                        .map_or(0, |(data, _)| data.map_or(0, <[u8]>::len));
-                    let has_turn = self.has_turn(bytes);
-                    if has_turn {
-                        self.out.borrow_mut().answer_data(xid, &reply);
-                    }
-                    has_turn
-                })
-            {
+            };
+            if self.answer_get_data(frame, now) {
                 buffer.advance(4 + length);
-                self.account.finish_request();
                 continue;
             }
             buffer.advance(4);
@@ -450,15 +399,33 @@ impl Connection {
                 Stage::Open(id) => self.submit(id, &frame)?,
                 _ => self.open(&frame)?,
             }
-            if self.held.is_none() {
-                self.account.finish_request();
-            }
         }
-        let received = self.out.borrow().window.asked() + u64::from(self.is_waiting());
-        if before < received {
+        let has_decoded = buffer.len() < before;
+        if has_decoded {
+            let flow = &self.out.borrow().flow;
+            let is_waiting = flow.is_holding() || self.sasl.is_checking();
+            let received = flow.asked() + u64::from(is_waiting);
             self.marks.push_back((received, Instant::now()));
         }
-        Ok(before < received)
+        Ok(has_decoded)
+    }
+
+    /// Answers a plain `getData` without decoding it into a request. Returns whether it could.
+    // See docs/architecture.md#the-path-of-a-read.
+    fn answer_get_data(&self, frame: &[u8], now: Time) -> bool {
+        let (Stage::Open(id), Some((xid, path))) = (self.stage, decode::get_data(frame)) else {
+            return false;
+        };
+        let node = &self.server.node;
+        node.read_data(now, id, path, |reply| {
+            let data = reply.result.as_ref().ok().and_then(|(data, _)| *data);
+            let mut out = self.out.borrow_mut();
+            let may_answer = out.flow.may_answer(data.map_or(0, <[u8]>::len), node);
+            if may_answer {
+                out.answer_data(xid, &reply);
+            }
+            may_answer
+        })
     }
 
     /// Looks up the znodes of pipelined reads together. Returns how many frames that covers.
@@ -485,10 +452,8 @@ impl Connection {
     fn checked(&self, length: i32) -> Result<usize, End> {
         let limit = self.server.request_bytes;
         match usize::try_from(length) {
-            Ok(length) if self.stage == Stage::Fresh && length > BEFORE_SESSION_BYTES => {
-                let why = transfer::too_long_before_session(length);
-                Err(End::CutOff(Incident::LongRequest, why))
-            }
+            // Flow control has a lower limit for the first packet.
+            Ok(length) if self.stage == Stage::Fresh => Ok(length),
             Ok(length) if length <= self.out.borrow().dialect.packet_limit(limit) => Ok(length),
             Ok(length) => {
                 let why =
@@ -511,8 +476,8 @@ impl Connection {
         {
             let mut out = self.out.borrow_mut();
             // Like any single reply, it may be longer than `unsent-bytes`.
-            out.window.answer(text.len());
-            out.buffer.bytes = text.into_bytes();
+            out.flow.add_reply(text.len());
+            *out.flow.output() = text.into_bytes();
             out.phase = Phase::Closing;
         }
         poll_fn(|cx| self.poll(cx)).await
@@ -520,7 +485,7 @@ impl Connection {
 
     /// Opens the connection at the node with its first packet.
     fn open(&mut self, frame: &Bytes) -> Result<(), End> {
-        self.out.borrow_mut().window.ask(frame.len(), None);
+        self.out.borrow_mut().flow.count_request(frame.len());
         let hello = decode::hello(frame)?;
         if !has_room(&self.stream, Purpose::Session) {
             return Err(End::CutOff(Incident::TooManyFiles, String::new()));
@@ -542,7 +507,7 @@ impl Connection {
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
         (self.stage, self.ticket) = (Stage::Open(id), Ticket::default());
-        self.account.attach(id);
+        self.out.borrow_mut().flow.attach(id);
         self.server.node.notify(NodeInput::ZooKeeperClient(id));
         for identity in self.ids.drain(..) {
             self.server.node.identify(id, identity);
@@ -561,47 +526,12 @@ impl Connection {
 
     /// Answers a packet without the node, which only keeps the reply in order.
     fn answer(&self, id: ConnId, xid: i32, op: i32, reply: Bytes, close: Option<CloseReason>) {
-        self.out.borrow_mut().window.ask(0, None);
+        self.out.borrow_mut().flow.count_request(0);
         if close.is_some() {
             self.out.borrow_mut().phase = Phase::Parting;
         }
         let tag = Tag::Packet { xid, op };
         self.server.node.ready_reply(id, tag.into(), reply, close);
-    }
-
-    /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
-    fn has_turn(&self, reply_bytes: usize) -> bool {
-        let out = self.out.borrow();
-        let unsent = out.buffer.unsent().len();
-        self.account.set_timeout(out.session.1);
-        self.account.may_read(&out.window, unsent, reply_bytes)
-    }
-
-    /// Passes a request to the node, or holds it. Returns whether it was passed on.
-    fn pass_on(&mut self, id: ConnId, ask: Ask) -> bool {
-        let node = &self.server.node;
-        let unfiltered;
-        let request = match &ask.request {
-            NodeRequest::Standard(request) => request,
-            NodeRequest::Read(queries) => {
-                let reads = queries.parts().iter().map(|query| query.unfiltered());
-                unfiltered = Request::MultiRead(reads.collect());
-                &unfiltered
-            }
-            // No other request has a long reply.
-            _ => &Request::Ping,
-        };
-        let reply_bytes = node.reply_bytes(request);
-        if reply_bytes.is_some_and(|bytes| !self.has_turn(bytes))
-            || ask.is_write && !node.takes_write(id, ask.length)
-        {
-            self.held = Some(Box::new(ask));
-            return false;
-        }
-        self.out.borrow_mut().window.ask(ask.length, reply_bytes);
-        let bytes = ask.length + reply_bytes.unwrap_or(0);
-        node.submit(id, ask.tag.into(), ask.request, bytes);
-        true
     }
 
     fn submit(&mut self, id: ConnId, frame: &Bytes) -> Result<(), End> {
@@ -633,13 +563,16 @@ impl Connection {
                         self.out.borrow_mut().phase = Phase::Parting;
                     }
                 }
-                let ask = Ask {
-                    tag: Tag::Packet { xid, op },
+                let incoming = Incoming {
+                    tag: Tag::Packet { xid, op }.into(),
                     request,
                     length: frame.len(),
-                    is_write: decode::is_write(frame),
                 };
-                self.pass_on(id, ask);
+                let node = &self.server.node;
+                let admitted = self.out.borrow_mut().flow.admit(incoming, node);
+                if let Some(request) = admitted {
+                    node.pass_on(id, request);
+                }
             }
             Err(refusal) => {
                 // Only an unknown operation closes the connection.

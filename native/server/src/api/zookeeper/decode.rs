@@ -148,26 +148,6 @@ pub(super) fn sasl(frame: &Bytes) -> Option<Result<(i32, Bytes), Malformed>> {
     (op == op::SASL).then(|| token(reader))
 }
 
-/// Whether a packet asks for a change of znodes or members.
-pub(super) fn is_write(frame: &[u8]) -> bool {
-    let op = frame.get(4..8).and_then(|op| op.first_chunk());
-    op.is_some_and(|op| {
-        matches!(
-            i32::from_be_bytes(*op),
-            op::CREATE
-                | op::CREATE2
-                | op::CREATE_CONTAINER
-                | op::CREATE_TTL
-                | op::DELETE
-                | op::SET_DATA
-                | op::SET_ACL
-                | op::MULTI
-                | op::RECONFIG
-                | op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE
-        )
-    })
-}
-
 /// The xid and the path of a `getData` without a watch, the most frequent request. `None` for all
 /// others, for unusual paths, and for `/zookeeper/config` and the feature flags, whose replies are
 /// rewritten.

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
-use otterkeeper_node::flow::{HttpLimits, HttpRefusal, HttpRequests, Limits};
+use otterkeeper_node::flow::{HttpLimits, HttpRefusal, HttpRequests};
 
 use super::Violation;
 use crate::base::rng::Rng;
@@ -23,15 +23,19 @@ struct Request {
     end: Time,
     /// The buffer bytes that it holds while it waits, if it is allowed to wait.
     waiting_bytes: usize,
+    /// Whether it waits for a change.
+    is_poll: bool,
 }
 
 impl Request {
     fn draw(now: Time, rng: &mut Rng) -> Self {
+        let is_poll = rng.chance(400);
         Self {
             address: [10, 0, 0, rng.below(3) as u8].into(),
             subject: rng.chance(300).then(|| "CN=poller".into()),
             start: now,
-            end: now + Span::from_ms(rng.below(1_000)),
+            end: now + Span::from_ms(rng.below(if is_poll { 5_000 } else { 1_000 })),
+            is_poll,
             waiting_bytes: rng.below(4 << 20) as usize,
         }
     }
@@ -46,15 +50,20 @@ pub(super) fn run(share: u64, rng: &mut Rng) -> Result<(), Violation> {
         in_progress: rng.between(5, 30) as usize,
         per_address: rng.between(2, 15) as usize,
         per_second: [0, 5, 10, 20][rng.below(4) as usize],
+        waiting_bytes: share as usize,
+        files: rng.between(5, 30) as usize,
     };
-    let flow = Limits::default().within(Some(share));
     let (mut server, mut now) = (HttpRequests::default(), Time(0));
     let (mut in_progress, mut admitted) = (Vec::<Request>::new(), Vec::new());
     for _ in 0..400 {
         now += Span::from_ms(rng.below(30));
         for request in in_progress.extract_if(.., |request| now >= request.end) {
             server.finish(request.address);
-            server.stop_waiting(request.waiting_bytes);
+            if request.is_poll {
+                server.stop_poll(request.address, request.waiting_bytes);
+            } else {
+                server.stop_waiting(request.waiting_bytes);
+            }
         }
         let mut request = Request::draw(now, rng);
         let expected = exceeded(&request, limits, &in_progress, &admitted);
@@ -68,18 +77,42 @@ pub(super) fn run(share: u64, rng: &mut Rng) -> Result<(), Violation> {
         }
         let waiting = in_progress.iter().chain([&request]);
         let bytes: usize = waiting.map(|request| request.waiting_bytes).sum();
-        let may_wait = server.start_waiting(request.waiting_bytes, &flow);
-        if may_wait != (bytes as u64 <= share) {
-            let text = format!("waiting HTTP requests would hold {bytes} bytes: {may_wait}");
+        let answer = if request.is_poll {
+            server.start_poll(request.address, request.waiting_bytes, limits)
+        } else {
+            server.start_waiting(request.waiting_bytes, limits)
+        };
+        let has_part = !request.is_poll || leaves_a_quarter(&request, limits, &in_progress);
+        if answer.is_ok() != (bytes as u64 <= share && has_part) {
+            let text = format!("waiting HTTP requests would hold {bytes} bytes: {answer:?}");
             return Err((Property::MemoryWithinLimits, now, text));
         }
-        if !may_wait {
-            request.waiting_bytes = 0;
+        if answer.is_err() {
+            (request.waiting_bytes, request.is_poll) = (0, false);
         }
         admitted.push(request.clone());
         in_progress.push(request);
     }
     Ok(())
+}
+
+/// Whether the polls, with this new one, leave a quarter of each limit to other requests.
+fn leaves_a_quarter(poll: &Request, limits: HttpLimits, in_progress: &[Request]) -> bool {
+    let polls = || {
+        in_progress
+            .iter()
+            .chain([poll])
+            .filter(|other| other.is_poll)
+    };
+    let neighbours = polls().filter(|other| other.address == poll.address);
+    let bytes = polls().map(|other| other.waiting_bytes).sum();
+    [
+        (polls().count(), limits.in_progress.min(limits.files)),
+        (neighbours.count(), limits.per_address),
+        (bytes, limits.waiting_bytes),
+    ]
+    .into_iter()
+    .all(|(used, limit)| 4 * used as u64 <= 3 * limit as u64)
 }
 
 /// The limit that a new request exceeds.

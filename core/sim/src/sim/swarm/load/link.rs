@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::flow::{Limits, LinkQueue, is_bulk};
+use crate::flow::{Limits, LinkQueue};
 use crate::wire::message::PeerMessage;
 
 pub(super) struct Link {
@@ -46,7 +46,7 @@ impl Link {
 
     /// Queues a message. Returns false if its queue is full.
     pub(super) fn push(&mut self, message: PeerMessage) -> bool {
-        let lane = if is_bulk(&message) {
+        let lane = if message.is_bulk() {
             &mut self.bulk
         } else {
             &mut self.control

@@ -2,6 +2,7 @@
 //! must be unaffected.
 
 mod oversized;
+mod rereaders;
 
 use alloc::format;
 use alloc::string::String;
@@ -63,6 +64,8 @@ pub enum Workload {
     /// An unauthenticated client starts a long request, and a client asks for more than the budget
     /// holds.
     Oversized,
+    /// Slow watchers of a large transaction read values and a long list at their first events.
+    Rereaders,
 }
 
 impl Workload {
@@ -145,14 +148,16 @@ impl Load {
             Workload::SlowLink => self.slow_link(main, at),
             Workload::StalledWriters => self.stalled_writers(main, at),
             Workload::Oversized => self.oversized(main, at),
+            Workload::Rereaders => self.rereaders(main, at),
         }?;
         // Some violations appear only after a delay.
         self.pass(Span::from_ms(600))
     }
 
-    /// Connects a client, which logs in if it must, and returns its index.
+    /// Connects a client of any kind, which logs in if it must, and returns its index.
     fn open(&mut self, at: NodeId) -> usize {
-        let client = self.open_without_login(at);
+        let client = Client::draw(self.sim.now(), &mut self.rng);
+        let client = self.connect(client, at);
         if let Some(scheme) = self.sim.settings().node.enforce_auth.first().cloned() {
             let proof = Bytes::from_static(b"user:password");
             self.clients[client].send([Request::Auth { scheme, proof }]);
@@ -160,11 +165,17 @@ impl Load {
         client
     }
 
-    fn open_without_login(&mut self, at: NodeId) -> usize {
-        let place = self.clients.len();
-        self.clients.push(Client::new(self.sim.now()));
-        self.hosts[place_of(at)].port.open(ConnId(place as u64));
-        place
+    /// Connects a ZooKeeper client with the shortest timeout, which does not log in.
+    fn open_strict(&mut self, at: NodeId) -> usize {
+        self.connect(Client::strict(self.sim.now()), at)
+    }
+
+    fn connect(&mut self, client: Client, at: NodeId) -> usize {
+        let index = self.clients.len();
+        let port = &mut self.hosts[place_of(at)].port;
+        port.open(ConnId(index as u64), &client);
+        self.clients.push(client);
+        index
     }
 
     fn repeat(&mut self, client: usize, request: Request, every: Span) {
@@ -266,7 +277,7 @@ impl Load {
             self.ask(watcher, [Request::AddWatch { path, mode, since }])?;
         }
         self.clients[steady].speed = per_tick(100 * EVENT_BYTES);
-        self.clients[steady].pings = false;
+        self.clients[steady].pings = !self.clients[steady].policy.is_alive_by_reading;
         self.clients[deaf].speed = 0;
         self.ask(main, repeat_n(set(&path, 0), 80))?;
         self.repeat(main, set(&path, 0), Span::from_ms(10));
@@ -285,7 +296,8 @@ impl Load {
         let (others, writes, bytes) = shapes[self.rng.below(3) as usize];
         self.ask(main, [persistent("/a", 0), persistent("/b", 100_000)])?;
         self.create_own(main, at, "/own")?;
-        let deaf = self.open_many(1, at)?[0];
+        let deaf = self.open_strict(at);
+        self.ask(deaf, [])?;
         self.clients[deaf].speed = 0;
         self.clients[deaf].send(repeat_n(read(ReadKind::Data, "/b", false), 200));
         let expired_by = self.sim.now() + Span(TIMEOUT.0 / 3 * 4) + Span::from_ms(1_200);

@@ -86,7 +86,7 @@ pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) 
 }
 
 pub(super) fn put_connections(node: &NodeHandle, peers: &Peers, metrics: &mut Metrics) {
-    let totals = node.buffered();
+    let totals = node.flow().totals();
     let name = "connection_bytes";
     let help = "What connections hold: clients' unsent output and unfinished requests, and members' messages.";
     metrics.head("gauge", name, help);

@@ -1,20 +1,25 @@
 //! The connection to the node for one HTTP request. It has no session.
 
+use core::cell::{Cell, OnceCell, RefCell};
+use core::future::poll_fn;
+use core::task::{Poll, Waker};
 use core::time::Duration;
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use axum::http::StatusCode;
 use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::flow::Account;
 use otterkeeper_node::node::{CloseCause, RefusalCause, WRITE_LIMIT};
 use otterkeeper_node::request::{
     CloseReason, CreateMode, Error, Expected, NodeRequest, Op, Reply, Request, Stat, WatchCursor,
     WatchEvent,
 };
-use tokio::sync::{Notify, mpsc};
 use tokio::time::{sleep, timeout};
 
 use crate::api::http::input::Caller;
 use crate::api::http::refusal::Refusal;
+use crate::api::http::site::stopping;
 use crate::api::refusal_cause;
 use crate::driver::{ClientSink, NodeHandle, Served};
 
@@ -24,7 +29,6 @@ const TIMED_OUT: &str = "the cluster did not respond in time";
 
 enum Heard {
     Reply(Reply, Option<RefusalCause>),
-    Event(WatchEvent),
     Hangup(CloseCause),
 }
 
@@ -32,37 +36,77 @@ enum Heard {
 pub(in crate::api::http) struct Visit {
     node: NodeHandle,
     conn: ConnId,
-    heard: mpsc::UnboundedReceiver<Heard>,
-    resumed: Rc<Notify>,
+    inbox: Rc<Inbox>,
     /// Makes a stopping server wait for the outcome.
     _served: Served,
 }
 
-/// The node's end of a [`Visit`]. Its queue has one reply at most, because each request waits for
-/// the one before, or the events of one step.
-struct Sink(mpsc::UnboundedSender<Heard>, Rc<Notify>);
+type EventFilter = Box<dyn Fn(&WatchEvent) -> bool>;
+
+/// What the node has sent to a [`Visit`].
+struct Inbox {
+    /// It paces the wake-ups, and lets a write wait for room.
+    account: Account,
+    /// One reply at most, because each request waits for the one before, and then a hangup.
+    heard: RefCell<VecDeque<Heard>>,
+    is_closed: Cell<bool>,
+    filter: OnceCell<EventFilter>,
+    /// Whether an event has passed the filter.
+    has_changed: Cell<bool>,
+}
+
+impl Inbox {
+    fn push(&self, heard: Heard) {
+        self.heard.borrow_mut().push_back(heard);
+        self.account.wake();
+    }
+
+    /// Waits until `check` finds something. Returns `None` if the connection is closed before.
+    async fn wait<T>(&self, mut check: impl FnMut() -> Option<T>) -> Option<T> {
+        poll_fn(|cx| {
+            let found = check();
+            if found.is_some() || self.is_closed.get() {
+                return Poll::Ready(found);
+            }
+            self.account.sleep(cx.waker());
+            Poll::Pending
+        })
+        .await
+    }
+
+    async fn next(&self) -> Option<Heard> {
+        self.wait(|| self.heard.borrow_mut().pop_front()).await
+    }
+}
+
+/// The node's end of a [`Visit`].
+struct Sink(Rc<Inbox>);
 
 impl ClientSink for Sink {
     fn reply(&mut self, _: u64, reply: Reply) {
-        // The HTTP client may have gone.
-        let _ = self.0.send(Heard::Reply(reply, None));
+        self.0.push(Heard::Reply(reply, None));
     }
 
     fn refuse(&mut self, _: u64, reply: Reply, cause: RefusalCause) {
-        let _ = self.0.send(Heard::Reply(reply, Some(cause)));
+        self.0.push(Heard::Reply(reply, Some(cause)));
     }
 
     fn event(&mut self, event: WatchEvent, _: WatchCursor) {
-        let _ = self.0.send(Heard::Event(event));
+        if self.0.filter.get().is_some_and(|passes| passes(&event)) {
+            self.0.has_changed.set(true);
+            self.0.account.wake();
+        }
     }
 
     fn hangup(&mut self, cause: CloseCause) {
-        let _ = self.0.send(Heard::Hangup(cause));
-        self.resume();
+        self.0.push(Heard::Hangup(cause));
     }
+}
 
-    fn resume(&mut self) {
-        self.1.notify_one();
+impl Drop for Sink {
+    fn drop(&mut self) {
+        self.0.is_closed.set(true);
+        self.0.account.wake();
     }
 }
 
@@ -107,9 +151,15 @@ impl Visit {
             verified,
             proofs,
         } = caller;
-        let (sender, heard) = mpsc::unbounded_channel();
-        let resumed = Rc::new(Notify::new());
-        let conn = node.open_for_request(address, Box::new(Sink(sender, Rc::clone(&resumed))));
+        let inbox = Rc::new(Inbox {
+            account: Account::open(&node.flow(), Waker::noop()),
+            heard: RefCell::default(),
+            is_closed: Cell::new(false),
+            filter: OnceCell::new(),
+            has_changed: Cell::new(false),
+        });
+        let conn = node.open_for_request(address, Box::new(Sink(Rc::clone(&inbox))));
+        inbox.account.attach(conn);
         for identity in verified {
             node.identify(conn, identity);
         }
@@ -117,8 +167,7 @@ impl Visit {
             _served: node.serving(),
             node,
             conn,
-            heard,
-            resumed,
+            inbox,
         };
         for (scheme, proof) in proofs {
             let proof = proof.into();
@@ -187,9 +236,9 @@ impl Visit {
         self.node.count_bytes(self.conn, bytes);
         self.node.submit(self.conn, 0, request, bytes);
         let heard = if is_write {
-            Ok(self.heard.recv().await)
+            Ok(self.inbox.next().await)
         } else {
-            timeout(REPLY_LIMIT, self.heard.recv()).await
+            timeout(REPLY_LIMIT, self.inbox.next()).await
         };
         match heard {
             Ok(Some(Heard::Reply(reply, cause))) => self.explained(reply, cause),
@@ -206,26 +255,33 @@ impl Visit {
         }
     }
 
-    /// Waits for an event of the connection's watch. Returns `None` once the node has hung up.
-    pub(in crate::api::http) async fn next_event(&mut self) -> Option<WatchEvent> {
-        match self.heard.recv().await? {
-            Heard::Event(event) => Some(event),
-            Heard::Reply(..) | Heard::Hangup(_) => None,
-        }
+    /// Chooses the events that count as a change. Call it once, before adding a watch.
+    pub(in crate::api::http) fn follow(&self, filter: impl Fn(&WatchEvent) -> bool + 'static) {
+        self.inbox.filter.get_or_init(|| Box::new(filter));
     }
 
-    /// Lets a large write wait for its turn, as on the other protocols.
+    /// Waits for such a change. Returns `None` once the node has hung up.
+    pub(in crate::api::http) async fn next_change(&self) -> Option<()> {
+        let has_changed = || self.inbox.has_changed.take().then_some(());
+        self.inbox.wait(has_changed).await
+    }
+
+    /// Lets a write wait until the node has room for it, as on the other protocols.
     async fn wait_for_room(&self, length: usize) -> Result<(), Refusal> {
-        let turn = async {
-            while length >= self.node.flow().large && !self.node.takes_write(self.conn, length) {
-                self.resumed.notified().await;
-            }
-        };
-        timeout(REPLY_LIMIT, turn).await.map_err(|_| {
-            Refusal::throttled(
-                "too many writes are waiting to be committed: try again later".into(),
-            )
-        })
+        let Inbox {
+            account, is_closed, ..
+        } = &*self.inbox;
+        let has_room = || (!is_closed.get() && account.may_write(length, &self.node)).then_some(());
+        match timeout(REPLY_LIMIT, self.inbox.wait(has_room)).await {
+            Ok(Some(())) => Ok(()),
+            Ok(None) => Err(match self.inbox.next().await {
+                Some(Heard::Hangup(cause)) => unavailable(cause),
+                _ => stopping(),
+            }),
+            Err(_) => Err(Refusal::unavailable(
+                "too many writes are waiting to be committed: try again later",
+            )),
+        }
     }
 
     /// The reply, or a refusal that names the limit that the request has hit.

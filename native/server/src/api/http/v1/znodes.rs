@@ -8,8 +8,9 @@ mod write;
 use core::time::Duration;
 
 use axum::extract::Path;
-use axum::http::{HeaderValue, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use headers::{CacheControl, HeaderMapExt};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::Response as Answer;
 use otterkeeper_node::wire::json;
@@ -38,12 +39,16 @@ fn written_znode(path: Option<Path<String>>) -> Result<String, Refusal> {
     znode(path)
 }
 
-/// Forbids caches to keep a response, which they could serve after a change or to another user.
-pub(in crate::api::http) async fn forbid_caching(mut response: Response) -> Response {
-    let no_store = HeaderValue::from_static("no-store");
-    response
-        .headers_mut()
-        .insert(header::CACHE_CONTROL, no_store);
+/// Forbids proxies to keep a response, which they could serve after a change or to another user,
+/// and to alter it with its ETag. Asks for a login where one is missing.
+pub(in crate::api::http) async fn add_headers(mut response: Response) -> Response {
+    let needs_login = response.status() == StatusCode::UNAUTHORIZED;
+    let headers = response.headers_mut();
+    headers.typed_insert(CacheControl::new().with_no_store().with_no_transform());
+    if needs_login {
+        let basic = HeaderValue::from_static("Basic realm=\"otterkeeper\"");
+        headers.insert(header::WWW_AUTHENTICATE, basic);
+    }
     response
 }
 

@@ -1,14 +1,13 @@
 //! The half of a connection that the node talks to: it encodes replies and events into one buffer,
-//! counts packets, and knows whether more may be read.
+//! and counts packets.
 
 use core::cell::RefCell;
-use core::task::Waker;
 use std::rc::Rc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::flow::{SendBuffer, Window};
+use otterkeeper_node::flow::Connection;
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{CloseCause, CloseReason, DataNow, Listing};
 use otterkeeper_node::request::{Reply, Response, WatchCursor, WatchEvent};
@@ -22,14 +21,12 @@ use crate::driver::{ClientSink, Encoder, ListingEncoder};
 
 /// Packets on their way to a client, and counters of its connection.
 pub(in crate::api::zookeeper) struct Outbox {
-    /// Encoded packets.
-    pub(super) buffer: SendBuffer,
+    /// It counts all packets from the client, the first one included, and holds the encoded output.
+    pub(in crate::api::zookeeper) flow: Connection,
     pub(super) phase: Phase,
     pub(super) dialect: Dialect,
     /// Why the node has closed the connection.
     pub(super) closed: Option<CloseReason>,
-    /// Packets from the client, the first one included, and their replies.
-    pub(in crate::api::zookeeper) window: Window,
     /// Packets to the client, events included.
     pub(in crate::api::zookeeper) sent: u64,
     /// The highest zxid that the client has been sent.
@@ -47,8 +44,6 @@ pub(in crate::api::zookeeper) struct Outbox {
     pub(super) latency: Latency,
     /// The counts of received and sent packets at the last `crst`.
     forgotten: (u64, u64),
-    /// Set while the connection's task sleeps.
-    pub(super) asleep: Option<Waker>,
 }
 
 /// The phase of a connection.
@@ -65,13 +60,12 @@ pub(super) enum Phase {
 }
 
 impl Outbox {
-    pub(super) fn new(window: Window) -> Self {
+    pub(super) fn new(flow: Connection) -> Self {
         Self {
-            buffer: SendBuffer::default(),
+            flow,
             phase: Phase::Handshake,
             dialect: Dialect::default(),
             closed: None,
-            window,
             sent: 0,
             zxid: Index(0),
             hides_zxids: false,
@@ -81,7 +75,6 @@ impl Outbox {
             written: None,
             latency: Latency::default(),
             forgotten: (0, 0),
-            asleep: None,
         }
     }
 
@@ -92,10 +85,10 @@ impl Outbox {
     ) -> four_letter_words::Connection {
         four_letter_words::Connection {
             address,
-            queued: self.window.unanswered(),
-            received: self.window.asked() - self.forgotten.0,
+            queued: self.flow.unanswered(),
+            received: self.flow.asked() - self.forgotten.0,
             sent: self.sent - self.forgotten.1,
-            paused: self.window.is_full(self.buffer.unsent().len()),
+            paused: self.flow.is_full(),
             session: self.session.0,
             timeout_ms: self.session.1,
             established_ms: ms_since_1970(self.established),
@@ -110,16 +103,16 @@ impl Outbox {
 
     /// Starts the counters again, as the word `crst` asks.
     pub(in crate::api::zookeeper) fn reset(&mut self) {
-        self.forgotten = (self.window.asked(), self.sent);
+        self.forgotten = (self.flow.asked(), self.sent);
         self.last = None;
         self.latency.reset();
     }
 
     /// Answers a `getData` that the connection has just received.
     pub(super) fn answer_data(&mut self, xid: i32, reply: &DataNow<'_>) {
-        let before = self.buffer.bytes.len();
-        encode::data(&mut self.buffer.bytes, xid, reply);
-        self.window.ask(0, None);
+        let before = self.flow.output().len();
+        encode::data(self.flow.output(), xid, reply);
+        self.flow.count_request(0);
         self.last = Some((xid, op::GET_DATA));
         self.zxid = self.zxid.max(reply.zxid);
         self.answered(before);
@@ -130,17 +123,11 @@ impl Outbox {
     fn answered(&mut self, from: usize) {
         // The reply to the handshake has no header.
         if self.hides_zxids && self.sent > 0 {
-            encode::erase_zxid(&mut self.buffer.bytes[from..]);
+            encode::erase_zxid(&mut self.flow.output()[from..]);
         }
-        self.window.answer(self.buffer.bytes.len() - from);
+        let length = self.flow.output().len() - from;
+        self.flow.add_reply(length);
         self.sent += 1;
-        self.wake();
-    }
-
-    fn wake(&mut self) {
-        if let Some(waker) = self.asleep.take() {
-            waker.wake();
-        }
     }
 
     /// Answers the first packet. A connection that gets no session is closed.
@@ -152,15 +139,16 @@ impl Outbox {
                 timeout_ms,
                 read_only,
             }) => {
-                let out = &mut self.buffer.bytes;
+                let out = self.flow.output();
                 encode::connected(out, session.0, &password, timeout_ms, read_only, long);
                 self.phase = Phase::Open;
                 self.hides_zxids &= read_only;
                 self.session = (session.0, timeout_ms);
+                self.flow.open_session(timeout_ms);
             }
             // A client that asked for a new session would mistake the zeroes for one.
             Ok(Response::Expired) if resumes => {
-                encode::expired(&mut self.buffer.bytes, long);
+                encode::expired(self.flow.output(), long);
                 self.phase = Phase::Closing;
             }
             _ => self.phase = Phase::Closing,
@@ -186,12 +174,12 @@ impl ClientSink for Sink {
         if out.phase == Phase::Closing {
             return;
         }
-        let (zxid, before) = (reply.zxid, out.buffer.bytes.len());
+        let (zxid, before) = (reply.zxid, out.flow.output().len());
         match Tag::from(tag) {
             Tag::Handshake { long, resumes } => out.shake_hands(long, resumes, reply),
             Tag::Packet { xid, op } => {
                 let out = &mut *out;
-                out.dialect.reply(&mut out.buffer.bytes, xid, op, &reply);
+                out.dialect.reply(out.flow.output(), xid, op, &reply);
                 out.last = Some((xid, op));
             }
         }
@@ -210,8 +198,8 @@ impl ClientSink for Sink {
             op::ERROR => Index(u64::MAX),
             _ => out.zxid,
         };
-        let before = out.buffer.bytes.len();
-        encode::ready(&mut out.buffer.bytes, xid, zxid, &reply);
+        let before = out.flow.output().len();
+        encode::ready(out.flow.output(), xid, zxid, &reply);
         out.answered(before);
     }
 
@@ -235,8 +223,8 @@ impl ClientSink for Sink {
         let (Phase::Open, Tag::Packet { xid, op }) = (out.phase, Tag::from(tag)) else {
             return false;
         };
-        let before = out.buffer.bytes.len();
-        encode::listing(&mut out.buffer.bytes, tag, listing);
+        let before = out.flow.output().len();
+        encode::listing(out.flow.output(), tag, listing);
         out.last = Some((xid, op));
         out.zxid = out.zxid.max(listing.zxid);
         out.answered(before);
@@ -249,14 +237,12 @@ impl ClientSink for Sink {
 
     fn encoded_reply(&mut self, tag: u64, zxid: Index, mut reply: Vec<u8>) {
         let mut out = self.0.borrow_mut();
-        let before = out.buffer.bytes.len();
+        let before = out.flow.output().len();
         match before {
-            0 => out.buffer.bytes = reply,
-            _ => out.buffer.bytes.append(&mut reply),
+            0 => *out.flow.output() = reply,
+            _ => out.flow.output().append(&mut reply),
         }
-        // The reply has waited for its thread, so the lease is checked again.
-        let limits = *out.window.limits();
-        out.buffer.block(&limits);
+        out.flow.mark_delayed();
         if let Tag::Packet { xid, op } = Tag::from(tag) {
             out.last = Some((xid, op));
         }
@@ -272,26 +258,14 @@ impl ClientSink for Sink {
         if out.hides_zxids {
             event.zxid = Index(0);
         }
-        encode::event(&mut out.buffer.bytes, &event);
+        encode::event(out.flow.output(), &event);
         out.zxid = out.zxid.max(event.zxid);
         out.sent += 1;
-        out.wake();
+        out.flow.add_output();
     }
 
     fn is_congested(&self) -> bool {
-        !self.0.borrow().buffer.unsent().is_empty()
-    }
-
-    fn take_waker(&mut self) -> Option<Waker> {
-        self.0.borrow_mut().asleep.take()
-    }
-
-    fn postpone(&mut self) {
-        self.0.borrow_mut().buffer.postpone();
-    }
-
-    fn resume(&mut self) {
-        self.0.borrow_mut().wake();
+        self.0.borrow().flow.unsent() > 0
     }
 
     fn hangup(&mut self, cause: CloseCause) {
@@ -300,12 +274,12 @@ impl ClientSink for Sink {
         let mut out = self.0.borrow_mut();
         out.phase = Phase::Closing;
         out.closed = Some(reason);
-        out.wake();
+        out.flow.wake();
     }
 
     fn send_away(&mut self) {
         let mut out = self.0.borrow_mut();
         out.phase = Phase::Closing;
-        out.wake();
+        out.flow.wake();
     }
 }

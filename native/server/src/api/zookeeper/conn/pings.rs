@@ -1,6 +1,5 @@
-//! Methods of [`Connection`] that keep a client from timing out while its read waits for memory.
+//! Methods of [`Connection`] that keep a client from timing out while its read waits.
 
-use core::mem;
 use core::task::Context;
 use core::time::Duration;
 
@@ -8,12 +7,10 @@ use bytes::BytesMut;
 use otterkeeper_node::request::Request;
 use tokio::time::sleep;
 
-use super::{Connection, End, READ_BYTES, Stage};
+use super::{Connection, Stage};
 use crate::api::zookeeper::decode::op;
 use crate::api::zookeeper::encode::Tag;
 
-/// Pings have this fixed xid, so clients accept a ping reply before the replies to earlier
-/// requests.
 const PING_XID: i32 = -2;
 const PING: [[u8; 4]; 3] = [
     8_i32.to_be_bytes(),
@@ -22,35 +19,22 @@ const PING: [[u8; 4]; 3] = [
 ];
 
 impl Connection {
-    /// Passes a ping on ahead of the read that waits, or reads on to find one. The node answers it
-    /// under the session's lease, like any other. Returns whether anything happened.
-    pub(super) fn answer_pings(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        let is_idle = {
-            let out = self.out.borrow();
-            out.window.unanswered() == 0 && out.buffer.unsent().is_empty()
+    /// Passes a ping on ahead of the read that waits. Returns whether there was one.
+    pub(super) fn pass_ping(&mut self, cx: &mut Context<'_>) -> bool {
+        let may_overtake = self.out.borrow().flow.may_ping_overtake();
+        let (Stage::Open(id), true) = (self.stage, may_overtake) else {
+            return false;
         };
-        let (Stage::Open(id), true) = (self.stage, is_idle) else {
-            return Ok(false);
-        };
-        if take_ping(&mut self.rest) || self.is_about_to_time_out(cx) {
-            self.out.borrow_mut().window.ask(0, None);
+        let has_ping = take_ping(&mut self.rest) || self.is_about_to_time_out(cx);
+        if has_ping {
+            self.out.borrow_mut().flow.count_request(0);
             let tag = Tag::Packet {
                 xid: PING_XID,
                 op: op::PING,
             };
             self.server.node.request(id, tag.into(), Request::Ping);
-            return Ok(true);
         }
-        let room = self
-            .read_size(READ_BYTES, 0)
-            .saturating_sub(self.rest.len());
-        if room == 0 {
-            return Ok(false);
-        }
-        let mut rest = mem::take(&mut self.rest);
-        let read = self.fill(cx, &mut rest, room);
-        self.rest = rest;
-        Ok(read?.is_ready())
+        has_ping
     }
 
     /// A client gives up after two thirds of its timeout without a packet. Yet one that keeps

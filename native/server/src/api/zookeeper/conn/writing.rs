@@ -10,9 +10,9 @@ use std::time::SystemTime;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::outbox::{Outbox, Phase};
+use super::outbox::Phase;
 use super::{Connection, End, Stage};
-use crate::api::transfer::Sender;
+use crate::api::transfer;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::telemetry::incidents::Incident;
 
@@ -29,45 +29,41 @@ impl Connection {
 
     /// Writes the out-buffer, as far as the socket accepts it and the session's lease permits.
     pub(super) fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
-        let sender = Sender {
-            node: &self.server.node,
-            account: &self.account,
-            conn: match self.stage {
-                Stage::Open(id) => Some(id),
-                _ => None,
-            },
-            socket: Some(self.socket()),
-            is_alive_by_reading: true,
-        };
         let out = &mut *self.out.borrow_mut();
-        if out.buffer.is_backlog() && out.closed.is_some_and(closes_at_once) {
+        if out.flow.has_backlog() && out.closed.is_some_and(closes_at_once) {
             return Err(End::Late);
         }
-        if !sender.write(&mut self.stream, &mut out.buffer, &mut out.window, cx)? {
+        let conn = match self.stage {
+            Stage::Open(id) => Some(id),
+            _ => None,
+        };
+        let (had_output, socket) = (out.flow.unsent() > 0, self.socket());
+        let (node, stream) = (&self.server.node, &mut self.stream);
+        let is_flushed = transfer::write(&mut out.flow, (node, conn), (stream, socket), cx)?;
+        if out.flow.unsent() > 0 {
             return Ok(());
         }
-        if !out.buffer.bytes.is_empty() {
+        if had_output {
             out.written = Some(SystemTime::now());
+            let answered = out.flow.asked() - out.flow.unanswered();
             let server = &self.server.latency;
-            server.measure(&out.latency, &mut self.marks, out.window.answered());
+            server.measure(&out.latency, &mut self.marks, answered);
         }
-        self.empty(out);
+        self.return_buffer(out.flow.output());
         match out.phase {
-            Phase::Closing => Err(End::Done),
+            Phase::Closing if is_flushed => Err(End::Done),
             _ => Ok(()),
         }
     }
 
-    /// Empties the out-buffer, and gives a large one to the server.
-    fn empty(&self, out: &mut Outbox) {
-        out.window.drained();
-        out.buffer.clear();
-        if KEPT_BYTES < out.buffer.bytes.capacity() {
-            let large = core::mem::take(&mut out.buffer.bytes);
+    /// Gives an empty out-buffer to the server, if it is large.
+    fn return_buffer(&self, buffer: &mut Vec<u8>) {
+        if KEPT_BYTES < buffer.capacity() {
+            let large = core::mem::take(buffer);
             if large.capacity() <= LENT_BYTES {
                 let own = self.server.lent.replace(large);
                 if own.capacity() <= KEPT_BYTES {
-                    out.buffer.bytes = own;
+                    *buffer = own;
                 }
             }
         }
@@ -77,8 +73,8 @@ impl Connection {
     /// replies need no new memory.
     pub(super) fn borrow_buffer(&self) {
         let (mut out, mut lent) = (self.out.borrow_mut(), self.server.lent.borrow_mut());
-        if out.buffer.bytes.is_empty() && KEPT_BYTES < lent.capacity() {
-            core::mem::swap(&mut out.buffer.bytes, &mut lent);
+        if out.flow.output().is_empty() && KEPT_BYTES < lent.capacity() {
+            core::mem::swap(out.flow.output(), &mut lent);
         }
     }
 
@@ -96,6 +92,7 @@ impl Connection {
                 if let Stage::Open(id) = stage {
                     self.server.forget(id);
                 }
+                self.out.borrow_mut().flow.drop_input();
                 self.stage = Stage::Ending;
             }
         }

@@ -14,7 +14,7 @@ impl Load {
         // The request is pipelined after the login, without waiting for its reply.
         self.ask(main, [persistent("/a", VALUE_BYTES)])?;
 
-        let stranger = self.open_without_login(at);
+        let stranger = self.open_strict(at);
         self.ask(stranger, [])?;
         // Only the start arrives, so the node never sees the request.
         self.clients[stranger].stalls_at = Some(1);

@@ -23,6 +23,7 @@ pub(super) async fn watch(
         _ => WatchMode::Persistent,
     };
     let mut visit = Visit::open(node, caller).await?;
+    visit.follow(move |event| concerns(event, &read));
     let add = Request::AddWatch {
         path: path.clone(),
         mode,
@@ -33,15 +34,13 @@ pub(super) async fn watch(
     let (sender, changes) = mpsc::channel(1);
     spawn_local(async move {
         loop {
-            let event = tokio::select! {
-                () = sender.closed() => None,
-                event = visit.next_event() => event,
-            };
-            match event {
-                // One message covers any number of events.
-                Some(event) if concerns(&event, &read) => _ = sender.try_send(()),
-                Some(_) => {}
-                None => return,
+            tokio::select! {
+                () = sender.closed() => return,
+                change = visit.next_change() => match change {
+                    // One message covers any number of changes.
+                    Some(()) => _ = sender.try_send(()),
+                    None => return,
+                },
             }
         }
     });

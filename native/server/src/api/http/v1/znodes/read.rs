@@ -9,11 +9,11 @@ use otterkeeper_api::znodes::GetQuery;
 use otterkeeper_node::request::{Error, List, Read, ReadKind, Reply, Request, Response as Answer};
 use tokio::time::{Instant, timeout_at};
 
-use super::etag::Format;
+use super::etag::{Format, Tags};
 use super::{changes, duration, etag, in_json, znode};
 use crate::api::elsewhere;
 use crate::api::http::arrival::Arrival;
-use crate::api::http::exchange::{begin_waiting, reserve_reply};
+use crate::api::http::exchange::{begin_poll, reserve_reply};
 use crate::api::http::input::{Caller, Params};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, stopping, text_of, while_caller_waits};
@@ -43,6 +43,8 @@ struct Get {
     path: String,
     read: Request,
     is_raw: bool,
+    /// The ETags in `If-None-Match`.
+    known: Option<Tags>,
 }
 
 pub(in crate::api::http) async fn get(
@@ -57,6 +59,7 @@ pub(in crate::api::http) async fn get(
         caller: Caller::new(&site, &arrival, &headers)?,
         read: read_of(&query, &path)?,
         is_raw: query.raw,
+        known: Tags::of(&headers, &header::IF_NONE_MATCH)?,
         site,
         headers,
         path,
@@ -68,10 +71,19 @@ pub(in crate::api::http) async fn get(
         // A member that lags would report its older state as a change.
         (true, _) => return Err(Refusal::bad_request("local excludes latest and wait")),
     };
-    match &query.wait {
-        Some(wait) => get.poll(duration("wait", wait, LONGEST_WAIT)?).await,
-        None => get.answer(freshness).await,
+    let response = match &query.wait {
+        Some(wait) => get.poll(duration("wait", wait, LONGEST_WAIT)?).await?,
+        None => get.answer(freshness).await?,
+    };
+    let tag = etag_of(&response);
+    if response.status() == StatusCode::OK && get.known.is_some_and(|known| known.contains(&tag)) {
+        return Ok((StatusCode::NOT_MODIFIED, [(header::ETAG, tag)]).into_response());
     }
+    Ok(response)
+}
+
+fn etag_of(response: &Response) -> String {
+    text_of(response.headers(), header::ETAG).unwrap_or_default()
 }
 
 fn read_of(query: &GetQuery, path: &str) -> Result<Request, Refusal> {
@@ -98,7 +110,8 @@ fn read_of(query: &GetQuery, path: &str) -> Result<Request, Refusal> {
 }
 
 impl Get {
-    /// Responds once the ETag differs from that of `If-None-Match`, or else from the current one.
+    /// Responds once the ETag is not a known one, or else differs from the current one, or once the
+    /// time has passed.
     async fn poll(&self, wait: Duration) -> Result<Response, Refusal> {
         let deadline = Instant::now() + wait;
         let (caller, headers) = (self.caller.clone(), self.headers.clone());
@@ -109,25 +122,19 @@ impl Get {
             changes::watch(node, caller, path, read).await
         })
         .await?;
-        // A proxy that compresses responses marks their ETags as weak.
-        let sent = text_of(&self.headers, header::IF_NONE_MATCH);
-        let sent = sent.map(|tag| tag.trim_start_matches("W/").trim_matches('"').to_owned());
-        let (mut known, mut freshness, mut is_over) = (sent.clone(), Freshness::Latest, false);
+        let (mut first, mut freshness, mut is_over) = (None, Freshness::Latest, false);
         loop {
             let response = self.answer(freshness).await?;
-            let tag = text_of(response.headers(), header::ETAG).unwrap_or_default();
-            let current = tag.trim_matches('"');
-            if known.get_or_insert_with(|| current.into()) != current {
-                return Ok(response);
-            }
-            if is_over && sent.is_some() && response.status() == StatusCode::OK {
-                return Ok((StatusCode::NOT_MODIFIED, [(header::ETAG, tag)]).into_response());
-            }
-            if is_over {
+            let tag = etag_of(&response);
+            let is_known = match &self.known {
+                Some(known) => known.contains(&tag),
+                None => *first.get_or_insert_with(|| tag.clone()) == tag,
+            };
+            if is_over || !is_known {
                 return Ok(response);
             }
             drop(response);
-            begin_waiting()?;
+            begin_poll()?;
             is_over = timeout_at(deadline, changes.recv()).await != Ok(Some(()));
             freshness = Freshness::Local;
         }

@@ -46,7 +46,7 @@ pub(in crate::api::http) async fn put(
     let put = Put {
         path: path.clone(),
         data,
-        condition,
+        condition: condition.clone(),
         parents: query.parents,
         ttl: ttl.transpose()?.map(|time| CreateMode::Ttl {
             ms: time.as_millis() as u64,
@@ -62,14 +62,14 @@ pub(in crate::api::http) async fn put(
             Ok(response)
         }
         Ok(answer) => Ok(in_json(&path, reply.zxid, answer, format)),
-        Err(error @ Error::NoNode) if !matches!(condition, Condition::Present(..)) => {
+        Err(error @ Error::NoNode) if !matches!(condition, Condition::Matches(_)) => {
             let why = format!(
                 "{} does not exist: create it first, or add ?parents",
                 path::parent(&path)
             );
             Err(Refusal::new(StatusCode::NOT_FOUND, error.name(), why))
         }
-        Err(error) => Err(refused(error, &path, condition)),
+        Err(error) => Err(refused(error, &path, &condition)),
     }
 }
 
@@ -86,15 +86,15 @@ pub(in crate::api::http) async fn delete(
         let why = "If-None-Match is not supported when deleting a znode";
         return Err(Refusal::bad_request(why));
     }
-    let target = path.clone();
+    let (target, demanded) = (path.clone(), condition.clone());
     let work = async move |visit: &mut Visit| {
-        let (version, expected) = condition.demands(visit, &target).await?;
+        let (version, expected) = demanded.demands(visit, &target).await?;
         visit.write(Op::delete(target, version), expected).await
     };
     let (reply, _) = writing(&site, &arrival, &headers, work).await?;
     match reply.result {
         Ok(_) => Ok(StatusCode::NO_CONTENT),
-        Err(error) => Err(refused(error, &path, condition)),
+        Err(error) => Err(refused(error, &path, &condition)),
     }
 }
 
@@ -103,21 +103,21 @@ impl Put {
     /// After a write's reply, that tree is up to date.
     async fn store(&self, visit: &mut Visit) -> Result<Reply, Refusal> {
         let is_unconditional = self.condition == Condition::None;
+        let must_create = self.condition.demands_absence(visit, &self.path).await?;
         loop {
             let is_missing = visit.look(&self.path).is_none();
-            let (reply, has_missed) =
-                if self.condition == Condition::Absent || is_unconditional && is_missing {
-                    let reply = self.create(visit).await?;
-                    let has_missed = match reply.result {
-                        Ok(_) => false,
-                        Err(Error::NoNode) => self.parents,
-                        Err(Error::NodeExists) => is_unconditional,
-                        Err(_) => is_unconditional && visit.look(&self.path).is_some(),
-                    };
-                    (reply, has_missed)
-                } else {
-                    self.replace(visit).await?
+            let (reply, has_missed) = if must_create || is_unconditional && is_missing {
+                let reply = self.create(visit).await?;
+                let has_missed = match reply.result {
+                    Ok(_) => false,
+                    Err(Error::NoNode) => self.parents,
+                    Err(Error::NodeExists) => is_unconditional,
+                    Err(_) => is_unconditional && visit.look(&self.path).is_some(),
                 };
+                (reply, has_missed)
+            } else {
+                self.replace(visit).await?
+            };
             if !has_missed {
                 return Ok(reply);
             }
@@ -208,16 +208,17 @@ fn creation(path: &str, data: Bytes, mode: CreateMode) -> Op {
 
 /// Converts a write's error into a refusal. An error that the condition covers is reported as a
 /// failed precondition.
-fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
+fn refused(error: Error, path: &str, condition: &Condition) -> Refusal {
     let mut refusal = Refusal::of(error, path);
     if matches!(
         (condition, error),
-        (Condition::Absent, Error::NodeExists) | (Condition::Present(..), Error::NoNode)
+        (Condition::Absent | Condition::Matches(_), Error::NodeExists)
+            | (Condition::Matches(_), Error::NoNode)
     ) {
         refusal.code = StatusCode::PRECONDITION_FAILED;
     }
-    if condition.has_etag() && error == Error::BadVersion {
-        refusal.message = format!("{path} does not have this ETag: read it again");
+    if matches!(condition, Condition::Matches(_)) && error == Error::BadVersion {
+        refusal.message = format!("{path} does not have this ETag or version: read it again");
     }
     refusal
 }

@@ -18,7 +18,7 @@ use crate::flow::Limits;
 
 /// How long events may wait if the allowance is only just exceeded.
 const EVENT_GRACE: Span = Span::from_ms(1_000);
-/// How often the events that wait for a lease are counted.
+/// How often the output that the node holds is counted.
 const COUNT_EVERY: Span = Span::from_ms(50);
 /// How often readers are measured while memory is short, and otherwise.
 const CHECK_EVERY: Span = Span::from_ms(200);
@@ -43,7 +43,7 @@ pub struct Output {
     pub events: usize,
     /// The buffered bytes of an export or a backup, which is produced as its client reads it.
     pub download: usize,
-    /// The estimated bytes of the large replies that are still to be built.
+    /// The estimated bytes of the replies that are still to come.
     pub expected: usize,
     /// The bytes that the client has read since the last report.
     pub taken: usize,
@@ -62,7 +62,7 @@ impl Output {
 #[derive(Default)]
 struct Reader {
     output: Output,
-    /// The bytes of its events that the node holds.
+    /// The bytes of the events and frozen trees that the node holds for it.
     held: usize,
     /// The bytes reserved for a read that has reached the front of the queue.
     called: usize,
@@ -91,7 +91,7 @@ impl Reader {
     }
 }
 
-pub(super) struct Unsent {
+pub(in crate::flow) struct Unsent {
     limits: Limits,
     allowance: usize,
     readers: BTreeMap<AccountId, Reader>,
@@ -101,7 +101,7 @@ pub(super) struct Unsent {
     called: usize,
     downloads: usize,
     line: WaitingLine,
-    /// The session timeouts of the connections on ZooKeeper's protocol that have read.
+    /// The session timeouts of the connections.
     timeouts: BTreeMap<AccountId, Span>,
     /// The connections that read their last large reply promptly.
     prompt: BTreeSet<AccountId>,
@@ -118,7 +118,7 @@ pub(super) struct Unsent {
 }
 
 impl Unsent {
-    pub(super) fn new(limits: &Limits) -> Self {
+    pub(in crate::flow) fn new(limits: &Limits) -> Self {
         let allowance = limits.allowance.unwrap_or(usize::MAX);
         Self {
             limits: *limits,
@@ -142,7 +142,7 @@ impl Unsent {
 
     /// Whether a reply needs no accounting in advance: it is small, or the socket will take it.
     #[inline]
-    pub(super) const fn is_negligible(&self, bytes: usize, own: usize) -> bool {
+    pub(in crate::flow) const fn is_negligible(&self, bytes: usize, own: usize) -> bool {
         let limit = if self.is_exceeded() {
             self.limits.large
         } else {
@@ -151,7 +151,7 @@ impl Unsent {
         bytes == 0 || bytes + own < limit
     }
 
-    pub(super) fn may_build(
+    pub(in crate::flow) fn may_build(
         &mut self,
         id: AccountId,
         bytes: usize,
@@ -187,7 +187,7 @@ impl Unsent {
         is_admitted
     }
 
-    pub(super) fn set_timeout(&mut self, id: AccountId, timeout: Span) {
+    pub(in crate::flow) fn set_timeout(&mut self, id: AccountId, timeout: Span) {
         self.timeouts.insert(id, timeout);
     }
 
@@ -205,7 +205,7 @@ impl Unsent {
         self.prompt.contains(&id) || self.timeouts.get(&id).is_some_and(gives_up_sooner)
     }
 
-    pub(super) fn stop_waiting(&mut self, id: AccountId) {
+    pub(in crate::flow) fn stop_waiting(&mut self, id: AccountId) {
         self.line.leave(id);
         self.update(id, |reader| reader.called = 0);
     }
@@ -218,7 +218,7 @@ impl Unsent {
             + (self.events + self.downloads).min(self.allowance / 4)
     }
 
-    pub(super) fn report(&mut self, id: AccountId, output: Output, now: Time) {
+    pub(in crate::flow) fn report(&mut self, id: AccountId, output: Output, now: Time) {
         let is_blocked = output.unsent() > 0 && !output.awaits_server;
         let (mut delivered, mut is_prompt) = (0, None);
         let socket = self.limits.socket;
@@ -265,14 +265,14 @@ impl Unsent {
         }
     }
 
-    pub(super) fn forget(&mut self, id: AccountId) {
+    pub(in crate::flow) fn forget(&mut self, id: AccountId) {
         self.line.leave(id);
         self.timeouts.remove(&id);
         self.prompt.remove(&id);
         self.update(id, |reader| *reader = Reader::default());
     }
 
-    pub(super) fn count_held(
+    pub(in crate::flow) fn count_held(
         &mut self,
         now: Time,
         held: impl FnOnce() -> BTreeMap<AccountId, usize>,
@@ -295,7 +295,7 @@ impl Unsent {
         }
     }
 
-    pub(super) fn enforce(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
+    pub(in crate::flow) fn enforce(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
         self.limit_events(now, act);
         if now >= self.check_at() {
             self.check_readers(now, act);
@@ -421,11 +421,11 @@ impl Unsent {
         !self.line.is_empty() || self.is_exceeded()
     }
 
-    pub(super) const fn is_exceeded(&self) -> bool {
+    pub(in crate::flow) const fn is_exceeded(&self) -> bool {
         self.replies > self.allowance
     }
 
-    pub(super) fn is_contended(&self) -> bool {
+    pub(in crate::flow) fn is_contended(&self) -> bool {
         !self.line.is_empty() || self.events > self.allowance
     }
 
@@ -437,7 +437,7 @@ impl Unsent {
         }
     }
 
-    pub(super) fn deadline(&self) -> Time {
+    pub(in crate::flow) fn deadline(&self) -> Time {
         if self.readers.is_empty() {
             Time::NEVER
         } else {
@@ -445,15 +445,15 @@ impl Unsent {
         }
     }
 
-    pub(super) fn is_waiting(&self, id: AccountId) -> bool {
+    pub(in crate::flow) fn is_waiting(&self, id: AccountId) -> bool {
         self.line.contains(id)
     }
 
-    pub(super) fn waiting(&self) -> usize {
+    pub(in crate::flow) fn waiting(&self) -> usize {
         self.line.len()
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::flow) fn bytes(&self) -> usize {
         let replies = self.readers.values().map(|reader| reader.output.replies);
         replies.sum::<usize>() + self.events + self.downloads
     }

@@ -35,7 +35,7 @@ struct Sender {
     silent_since: Option<Time>,
 }
 
-pub(super) struct Intake {
+pub(in crate::flow) struct Intake {
     /// Requests up to this length never wait.
     small: usize,
     unreserved_limit: usize,
@@ -48,7 +48,7 @@ pub(super) struct Intake {
 }
 
 impl Intake {
-    pub(super) fn new(limits: &Limits) -> Self {
+    pub(in crate::flow) fn new(limits: &Limits) -> Self {
         let limit = limits.allowance.unwrap_or(usize::MAX);
         Self {
             small: limits.large,
@@ -61,11 +61,11 @@ impl Intake {
         }
     }
 
-    pub(super) const fn is_tight(&self) -> bool {
+    pub(in crate::flow) const fn is_tight(&self) -> bool {
         self.unreserved > self.unreserved_limit
     }
 
-    pub(super) fn may_receive(
+    pub(in crate::flow) fn may_receive(
         &mut self,
         id: AccountId,
         length: usize,
@@ -93,7 +93,7 @@ impl Intake {
         is_admitted
     }
 
-    pub(super) fn report(&mut self, id: AccountId, input: Input, now: Time) {
+    pub(in crate::flow) fn report(&mut self, id: AccountId, input: Input, now: Time) {
         self.update(id, |sender| {
             let since = sender.silent_since.filter(|_| !input.has_progressed);
             sender.silent_since = input.awaits_client.then(|| since.unwrap_or(now));
@@ -101,12 +101,12 @@ impl Intake {
         });
     }
 
-    pub(super) fn forget(&mut self, id: AccountId) {
+    pub(in crate::flow) fn forget(&mut self, id: AccountId) {
         self.line.leave(id);
         self.update(id, |sender| *sender = Sender::default());
     }
 
-    pub(super) fn enforce(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
+    pub(in crate::flow) fn enforce(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
         if now >= self.check_at {
             self.check_at = now + CHECK_EVERY;
             for id in self.stalled(now) {
@@ -136,15 +136,15 @@ impl Intake {
         stalled.map(|(id, _)| *id).collect()
     }
 
-    pub(super) fn contains(&self, id: AccountId) -> bool {
+    pub(in crate::flow) fn contains(&self, id: AccountId) -> bool {
         self.senders.contains_key(&id) || self.line.contains(id)
     }
 
-    pub(super) fn is_contended(&self) -> bool {
+    pub(in crate::flow) fn is_contended(&self) -> bool {
         !self.line.is_empty()
     }
 
-    pub(super) fn deadline(&self) -> Time {
+    pub(in crate::flow) fn deadline(&self) -> Time {
         if self.senders.is_empty() {
             Time::NEVER
         } else {
@@ -152,11 +152,11 @@ impl Intake {
         }
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::flow) fn bytes(&self) -> usize {
         self.senders.values().map(|sender| sender.bytes).sum()
     }
 
-    pub(super) fn waiting(&self) -> usize {
+    pub(in crate::flow) fn waiting(&self) -> usize {
         self.line.len()
     }
 
