@@ -335,7 +335,7 @@ fn conditions_accept_lists_and_the_tags_of_proxies() {
     let znodes = Znodes(&cluster.member(0).http);
     znodes.send("PUT /a", "If-Match: \"none\"", "", 201);
     znodes.send("PUT /a", "If-Match: \"none\"", "", 412);
-    for form in ["\"TAG\"", "W/\"TAG\"", "\"TAG-gzip\"", "\"m1\", \"TAG\""] {
+    for form in ["\"TAG\"", "W/\"TAG\"", "\"TAG-gzip\"", "\"m1\", \"TAG\","] {
         let tag = condition("", &znodes.send("GET /a", "", "", 200));
         let tags = form.replace("TAG", tag.trim_matches([':', ' ', '"']));
         let (known, wanted) = (

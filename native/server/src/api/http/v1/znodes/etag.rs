@@ -104,8 +104,13 @@ impl Tags {
         // The library skips invalid tags, and such a condition would never hold.
         let mut count = 0;
         for value in &values {
-            for tag in value.to_str().map_err(|_| invalid())?.split(',') {
-                tag.trim().parse::<ETag>().map_err(|_| invalid())?;
+            let tags = value
+                .to_str()
+                .map_err(|_| invalid())?
+                .split(',')
+                .map(str::trim);
+            for tag in tags.filter(|tag| !tag.is_empty()) {
+                tag.parse::<ETag>().map_err(|_| invalid())?;
                 count += 1;
             }
         }
