@@ -254,9 +254,8 @@ fn a_member_without_a_leader_is_read() {
     }
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
-    machines
-        .operator
-        .type_in("otterkeeper sync --server 10.0.0.1:8080");
+    let read = "otterkeeper stat /writes/1 --server 10.0.0.1:8080";
+    machines.operator.wait_for_output(read, "cZxid");
     [2, 3].into_iter().for_each(|id| machines.operator.stop(id));
     machines.follow("read-without-a-leader");
     let saved =

@@ -94,8 +94,9 @@ enum HeldOutput {
     None,
     /// The next read waits until the output up to this position has been released.
     Awaited(u64),
-    /// That has happened, but there is more already. Reads pass, or they might never.
-    Outlasted,
+    /// That has happened, but there is more already, up to this position. Reads pass meanwhile, or
+    /// each would wait as long again.
+    Passed(u64),
 }
 
 /// The flow control of one connection, and its output.
@@ -396,18 +397,19 @@ impl Connection {
             return true;
         }
         match self.held_output {
-            HeldOutput::None => {
+            HeldOutput::Passed(position) if held.start < position => true,
+            HeldOutput::Awaited(position) if held.start < position => false,
+            HeldOutput::Awaited(_) => {
+                self.held_output = HeldOutput::Passed(held.end);
+                true
+            }
+            HeldOutput::None | HeldOutput::Passed(_) => {
                 self.held_output = HeldOutput::Awaited(held.end);
                 self.account.wait(Wait::Output(held.end));
                 self.account.stop_waiting();
                 // The output may be waiting for a lease, which only a live client gets.
                 self.account.touch();
                 false
-            }
-            HeldOutput::Awaited(position) if held.start < position => false,
-            HeldOutput::Awaited(_) | HeldOutput::Outlasted => {
-                self.held_output = HeldOutput::Outlasted;
-                true
             }
         }
     }

@@ -167,6 +167,12 @@ fn a_watcher_that_never_catches_up_can_still_read() {
     assert!(member.holds_output());
     assert!(watcher.admit_held(&member).is_some());
     assert!(watcher.admit(get(), &member).is_some());
+
+    while member.holds_output() {
+        member.step(false);
+    }
+    member.burst();
+    assert!(watcher.admit(get(), &member).is_none(), "it waits again");
 }
 
 #[test]
