@@ -4,6 +4,7 @@
 mod addresses;
 mod api;
 mod applications;
+mod bursts;
 mod busy_clients;
 mod causes;
 pub(crate) mod copies;

@@ -376,6 +376,34 @@ fn a_shell_keeps_its_session() {
 }
 
 #[test]
+fn a_shell_without_a_session_changes_nothing() {
+    let line = Line::new();
+    line.run(&["create", "/app"]);
+    for ending in ["close", "connect 127.0.0.1:1", "connect no:port"] {
+        let script = format!("{ending}\ndeleteall /app\nsettings set mail a=b\nredo 2\n");
+        let (code, _, complaints) = line.shell(&script);
+        assert_eq!(code, Some(1), "{complaints}");
+        let refusals = complaints
+            .matches("otterkeeper: the session is closed")
+            .count();
+        assert_eq!(refusals, 3, "{ending}: {complaints}");
+        assert_eq!(line.run(&["ls", "/"]), "app\nzookeeper\n");
+    }
+}
+
+#[test]
+fn a_shells_recipes_have_all_its_logins() {
+    let line = Line::new();
+    let bob = ["--auth", "digest:bob:b"];
+    line.run(&[&["create", "/mail", "", "auth::cdrwa"][..], &bob].concat());
+    let script = "addauth digest ann:a\naddauth digest bob:b\nsettings set /mail a=b\nredo 2\n";
+    let (code, _, complaints) = line.shell(script);
+    assert_eq!(code, Some(0), "{complaints}");
+    let stat = line.run(&[&["stat", "/mail"][..], &bob].concat());
+    assert!(stat.contains("dataVersion = 2"), "{stat}");
+}
+
+#[test]
 fn a_watch_tells_of_a_subtree_and_from_a_zxid_on() {
     let line = Line::new();
     line.run(&["create", "/w"]);

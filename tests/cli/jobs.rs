@@ -497,6 +497,22 @@ fn a_job_in_the_background_of_a_script_ignores_ctrl_c() {
 }
 
 #[test]
+fn a_guardian_gets_a_long_command_without_showing_it() {
+    if skip_unless_linux("/proc") {
+        return;
+    }
+    let bench = Bench::new();
+    let script = "test ${#0} = 100000 && cat /proc/$PPID/cmdline >$WORK_FILE";
+    let long = "x".repeat(100_000);
+    assert_eq!(
+        bench.run(&["lock", "a", "--", "sh", "-c", script, &long]),
+        Some(0)
+    );
+    let shown = fs::read_to_string(&bench.file).unwrap();
+    assert_eq!(shown, "job-guardian\0--job-guardian\0");
+}
+
+#[test]
 fn the_command_of_a_watch_ends_with_it_and_may_clean_up() {
     if skip_unless_linux("subreapers") {
         return;

@@ -119,19 +119,19 @@ async fn act(client: &Client, recipe: &str, path: &str) -> Result<(), ClientErro
         "members" => {
             let mut group = client.members(path);
             loop {
-                println!("{:?}", group.next().await?);
+                println!("{:?}", group.next_event().await?);
             }
         }
         "leader" => {
             let mut election = client.watch_leader(path);
             loop {
-                println!("{:?}", election.next().await?);
+                println!("{:?}", election.next_event().await?);
             }
         }
         _ => {
             let mut settings = client.settings(path);
             loop {
-                println!("{:?}", settings.next().await?.values);
+                println!("{:?}", settings.next_event().await?.values);
             }
         }
     }

@@ -21,12 +21,26 @@ use crate::repo::documentation::texts;
 
 /// The only breaks of these programs, each with an upgrade step in the changelog: the file in the
 /// release, its text, and what the step makes of that text.
-const UPGRADE_STEPS: &[(&str, &str, &str)] = &[(
-    "docs/members.md",
-    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper",
-    "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n\
+const UPGRADE_STEPS: &[(&str, &str, &str)] = &[
+    ("native/client/src/lib.rs", ".next()", ".next_event()"),
+    ("native/client/src/observers.rs", ".next()", ".next_event()"),
+    (
+        "native/client/examples/load.rs",
+        "reader.next()",
+        "reader.next_event()",
+    ),
+    (
+        "native/client/examples/shards.rs",
+        "group.next()",
+        "group.next_event()",
+    ),
+    (
+        "docs/members.md",
+        "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper",
+        "otterkeeper.toml.cluster\n# On every machine\nsystemctl start otterkeeper\n\
      # Anywhere\notterkeeper cluster init",
-)];
+    ),
+];
 
 const DEPENDENCIES: [&str; 5] = [
     "futures_util",

@@ -130,10 +130,10 @@ fn a_job_keeps_its_acl_and_none_is_taken_that_could_not_be_finished() {
             .create(&format!("{entry}/child"), "", CreateMode::Persistent)
             .await
             .unwrap();
-        assert_eq!(
-            client.take("/q", "").await.err(),
-            refusal(Error::NotEmpty, &entry)
-        );
+        client.enqueue("/q", "next").await.unwrap();
+        let next = client.take("/q", "").await.unwrap();
+        assert_eq!(next.value(), "next");
+        assert_eq!(next.finish().await, Ok(true));
         client.delete(&child, None).await.unwrap();
 
         // This client sees no hash, and could not write it into a new ACL.
@@ -219,9 +219,12 @@ fn a_leader_is_observed_and_writes_only_while_it_leads() {
     run(async {
         let client = connect(&cluster).await;
         let mut election = client.watch_leader("/e");
-        assert_eq!(election.next().await, Ok(None));
+        assert_eq!(election.next_event().await, Ok(None));
         let old = client.elect("/e", "old").await.unwrap();
-        assert_eq!(election.next().await.unwrap().unwrap().token, old.token());
+        assert_eq!(
+            election.next_event().await.unwrap().unwrap().token,
+            old.token()
+        );
         let attempt = || client.try_lock("/e", LockOptions::new("new"));
         assert!(attempt().await.unwrap().is_none());
 
@@ -235,7 +238,10 @@ fn a_leader_is_observed_and_writes_only_while_it_leads() {
         assert_eq!(write().await, Err(lost));
 
         let _member = client.join("/g", "one").await.unwrap();
-        assert_eq!(client.members("/g").next().await.unwrap()[0].data, "one");
+        assert_eq!(
+            client.members("/g").next_event().await.unwrap()[0].data,
+            "one"
+        );
     });
 }
 
@@ -260,9 +266,9 @@ fn settings_follow_direct_edits_and_spare_other_data() {
         );
         client.ensure_path("/c/limit").await.unwrap();
         let mut reader = client.settings("/c");
-        reader.next().await.unwrap();
+        reader.next_event().await.unwrap();
         client.set("/c/limit", "2", None).await.unwrap();
-        assert_eq!(reader.next().await.unwrap().values["limit"], "2");
+        assert_eq!(reader.next_event().await.unwrap().values["limit"], "2");
     });
 }
 

@@ -137,7 +137,7 @@ async fn waiting(ann: &Client, other: &Client) {
         .expect("it is held");
 
     let registration = ann.register("/services/web", "10.0.0.7:80").await;
-    let mut service = pin!(other.service("/services/web").into_stream());
+    let mut service = pin!(other.service("/services/web"));
     let first = service.next().await;
     assert!(matches!(first, Some(Ok(ServiceEvent::Snapshot(members))) if members.len() == 1));
     registration

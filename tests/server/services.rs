@@ -166,7 +166,7 @@ fn a_shared_watch_ends_with_its_last_user() {
     run(async {
         let client = connect(&cluster).await;
         let mut watch = client.watch_recursive("/s").await.unwrap();
-        client.settings("/s").next().await.unwrap();
+        client.settings("/s").next_event().await.unwrap();
         drop(client.cache("/s").await.unwrap());
         assert_eq!(client.get_members("/g").await, Ok(Vec::new()));
         client.get_settings("/other").await.unwrap();

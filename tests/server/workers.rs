@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use futures_util::future::join_all;
 use otterkeeper_client::{
     Acl, Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, Job, Leadership,
-    WorkOptions,
+    LockEvent, WorkOptions,
 };
 use otterkeeper_tests::process::{Cluster, Signal, signal, wait_until_async};
 use tokio::sync::{Barrier, Notify};
@@ -402,4 +402,48 @@ fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
     let survivor = (leader + 1) % 3;
     assert_eq!(cluster.command(survivor, "queue list /q"), "");
     assert_eq!(cluster.command(survivor, "ls /q").trim(), "entries\ntaken");
+}
+
+#[test]
+fn a_job_that_fails_in_an_outage_is_not_set_aside() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let options = ConnectOptions::new([&cluster.member(0).http]).session_timeout(LIMIT);
+        let options = options.request_timeout(Duration::from_secs(2));
+        let client = Client::connect(options).await.unwrap();
+        fill(&client, &["job"]).await;
+        let (attempts, done) = (Cell::new(0), Notify::new());
+        let handler = async |_| {
+            if attempts.replace(attempts.get() + 1) > 0 {
+                done.notify_one();
+                return Ok(());
+            }
+            signal(cluster.process(0), Signal::STOP);
+            let read = client.get("/q").await;
+            signal(cluster.process(0), Signal::CONT);
+            read.map(drop)
+        };
+        let options = WorkOptions::new("").on_error(|_, error| panic!("{error}"));
+        let working = client.work_until("/q", handler, options, done.notified());
+        assert_eq!((working.await, attempts.get()), (Ok(()), 2));
+    });
+}
+
+#[test]
+fn a_close_ends_a_hold_before_any_server_answers() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let options = ConnectOptions::new([&cluster.member(0).http]).session_timeout(LIMIT);
+        let client = Client::connect(options.login("ann", "secret"))
+            .await
+            .unwrap();
+        let mut lock = client.lock("/lock", "").await.unwrap();
+        signal(cluster.process(0), Signal::STOP);
+        tokio::select! {
+            event = lock.next_event() => assert_eq!(event, Some(LockEvent::Suspended)),
+            () = client.close() => panic!("the hold has outlasted the close"),
+        }
+        assert!(!lock.is_held());
+        signal(cluster.process(0), Signal::CONT);
+    });
 }

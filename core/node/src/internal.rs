@@ -5,7 +5,9 @@ pub mod cost_table;
 #[cfg(any(test, feature = "test-cluster"))]
 pub mod test_cluster;
 
-pub use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict, is_receipt};
+pub use otterkeeper_protocol::internal::{
+    Dispatcher, JobEvent, Router, RouterOutput, Verdict, is_receipt,
+};
 
 pub use crate::config::budget::fit_buffers;
 pub use crate::node::admin::is_outcome_unknown;

@@ -20,6 +20,7 @@
 //! session ends before the reply arrives. It is unknown as soon as the connection breaks for
 //! requests that cannot be resent: `Close`, `Reconfig`, and all requests if `ClientConfig::repeat`
 //! is off. Unknown outcomes are reported before the event for the end of the connection or session.
+//! The outcome of a resent read is unknown too, if a later write may have changed its result.
 //!
 //! The client has no more writes in flight than its session [keeps replies](ReplyCache), and at
 //! most 1,000 requests of all kinds. Later calls wait their turn.
@@ -39,6 +40,7 @@ mod calls;
 mod config;
 mod data_loss;
 mod io;
+mod overtaken;
 mod parts;
 mod persistent;
 mod search;
@@ -107,6 +109,8 @@ struct Pending {
     again: bool,
     /// Whether the call is repeated if the server throttles it.
     is_retried: bool,
+    /// Whether this is a resent read that may see a later write of the session.
+    is_overtaken: bool,
     sent: Time,
 }
 
@@ -121,6 +125,7 @@ struct Waiting {
     was_sent: bool,
     /// Whether the call is repeated if the server throttles it.
     is_retried: bool,
+    is_overtaken: bool,
 }
 
 /// A client with one session.
@@ -151,13 +156,9 @@ pub struct Client {
     last_zxid: Index,
     /// The persistent watches have reported all events up to this zxid.
     reported_zxid: Index,
-    /// The number of open requests that register persistent watches again. Until they are answered,
-    /// a reply does not prove that earlier events have arrived.
-    rearming: usize,
-    /// Whether several requests register the persistent watches again. The server repeats missed
-    /// events for each request in turn, so until all are answered an event does not prove that
-    /// earlier ones have arrived.
-    in_parts: bool,
+    /// Whether the request that restores the persistent watches is open. Until it is answered, a
+    /// reply does not prove that earlier events have arrived.
+    is_restoring: bool,
     /// When watches were last restored.
     rearmed: Time,
     /// When the client last received anything from a server.
@@ -167,6 +168,8 @@ pub struct Client {
     /// The session exists at least until this time, as the last answered request proves.
     sure_until: Time,
     is_unsure: bool,
+    /// Whether a `Close` was sent. It may be applied at any time, so no reply renews the lease.
+    is_closing: bool,
     last_tag: u64,
     pending: VecDeque<Pending>,
     waiting: VecDeque<Waiting>,
@@ -214,13 +217,13 @@ impl Client {
             timeout: Span(0),
             last_zxid: Index(0),
             reported_zxid: Index(0),
-            rearming: 0,
-            in_parts: false,
+            is_restoring: false,
             rearmed: now,
             heard: now,
             pinged: now,
             sure_until: now,
             is_unsure: false,
+            is_closing: false,
             last_tag: 0,
             pending: VecDeque::new(),
             waiting: VecDeque::new(),
@@ -353,14 +356,12 @@ impl Client {
             Input::Watch { link, event } if self.is_open(link) => {
                 self.heard = now;
                 self.last_zxid = self.last_zxid.max(event.zxid);
-                if !self.in_parts {
-                    // More events of the same transaction may follow.
-                    let before = Index(event.zxid.0.saturating_sub(1));
-                    self.reported_zxid = self.reported_zxid.max(before);
-                }
+                // More events of the same transaction may follow.
+                let before = Index(event.zxid.0.saturating_sub(1));
+                self.reported_zxid = self.reported_zxid.max(before);
                 // An event without a registered watch repeats one that was already reported.
                 let has_fired_once = self.watches.fired(&event);
-                if self.persistent.fired(&event, self.rearming != 0) || has_fired_once {
+                if self.persistent.fired(&event, self.is_restoring) || has_fired_once {
                     self.tell(Event::Watch(event), out);
                 }
             }

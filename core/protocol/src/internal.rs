@@ -7,7 +7,8 @@ pub use crate::recipe::dispatcher::{
     Dispatcher, JobEvent, Retry, RetryEvent, Verdict, is_receipt, no_room_for_claims,
 };
 pub use crate::recipe::leader::{LeaderEvent, LeaderWatcher};
-pub use crate::recipe::routes::Routes;
+pub use crate::recipe::router::{Router, RouterOutput};
+pub use crate::recipe::runner::Call;
 pub use crate::recipe::subscription::{Subscription, SubscriptionEvent};
 pub use crate::recipe::subtree::{Edit, Found, Subtree, SubtreeEvent, Walk};
 pub use crate::request::reply_cache::reply_bytes;

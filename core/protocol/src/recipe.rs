@@ -5,9 +5,9 @@
 //! The znode layouts match kazoo's, so applications can share locks and queues with kazoo clients.
 //!
 //! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to
-//! that request. A driver that runs several recipes on one client must route each `Done` to the
-//! recipe that made the request, and broadcast all other events. [`RecipeSet`] does this. A recipe
-//! fails if a request is throttled, so our own clients repeat such a request for it.
+//! that request. Run it with the Rust client's `start`, or in a [`RecipeSet`]. These route outcomes
+//! and events, and watch for the contenders of a lock. A recipe fails if a request is throttled, so
+//! our own clients repeat such a request for it.
 //!
 //! The recipes avoid three common pitfalls:
 //!
@@ -20,6 +20,8 @@
 
 pub mod barrier;
 pub mod cache;
+mod contender;
+mod contenders;
 pub mod counter;
 pub(crate) mod dispatcher;
 pub mod election;
@@ -31,8 +33,8 @@ pub mod lock;
 mod parents;
 pub mod queue;
 pub(crate) mod requests;
-pub(crate) mod routes;
-mod runner;
+pub(crate) mod router;
+pub(crate) mod runner;
 pub mod service;
 mod set;
 pub mod settings;

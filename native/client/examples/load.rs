@@ -135,6 +135,9 @@ async fn follow(
     seen: mpsc::UnboundedSender<bool>,
 ) -> Result<(), ClientError> {
     let mut reader = client.settings(path);
-    while seen.send(!reader.next().await?.values.is_empty()).is_ok() {}
+    while seen
+        .send(!reader.next_event().await?.values.is_empty())
+        .is_ok()
+    {}
     Ok(())
 }

@@ -57,7 +57,7 @@ async fn main() -> Result<(), ClientError> {
 async fn assign(client: &Client, leadership: &Leadership) -> Result<(), ClientError> {
     let mut group = client.members(MEMBERS);
     loop {
-        let members = group.next().await?;
+        let members = group.next_event().await?;
         let mut transaction = leadership.transaction();
         for (shard, member) in (0..SHARDS).zip(members.iter().cycle()) {
             let owner = member.token.to_string();

@@ -1,9 +1,11 @@
 //! A copy of a subtree, which a background task keeps up to date.
 
 use core::future::poll_fn;
+use core::pin::Pin;
 use core::task::{Context, Poll, ready};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use futures_util::Stream;
 use otterkeeper_protocol::recipe::cache::{Cache, CacheEvent, TreeChange, Znode};
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
@@ -158,6 +160,15 @@ impl TreeChanges {
     pub async fn next_event(&mut self) -> Result<TreeChange, ClientError> {
         let dropped = Err(ClientError::Closed("the cache was dropped, or has failed"));
         self.changes.recv().await.unwrap_or(dropped)
+    }
+}
+
+/// The stream ends after its first error, or when the cache is dropped.
+impl Stream for TreeChanges {
+    type Item = Result<TreeChange, ClientError>;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.changes.poll_recv(context)
     }
 }
 

@@ -16,13 +16,14 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::dial::NoConnection;
 use crate::error::{Attempt, CLOSED, ClientError, UNEXPECTED, culprit, why};
 use crate::events::Events;
-use crate::options::ConnectOptions;
+use crate::options::{ConnectOptions, Login};
 use crate::task::{Asker, Attachment, Order, Setback, Task, Trial, next_id};
 
 /// How long to wait for a session to close before leaving it to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
 
 const NO_REPLY: &str = "the servers are not responding";
+const OVERTAKEN: &str = "its reply was lost, and a second read could see a later write";
 
 /// A handle to a session.
 ///
@@ -95,6 +96,9 @@ impl Client {
         let task = Task::new(config, place, inbox, attachment, trials);
         tokio::spawn(task.run());
         first_session(&servers, tried, options.connect_timeout).await?;
+        if let Some(Login { user, password }) = &options.login {
+            client.authenticate(user, password).await?;
+        }
         Ok(client)
     }
 
@@ -217,7 +221,7 @@ impl Client {
         );
         loop {
             let (id, (sender, outcome)) = (next_id(), oneshot::channel());
-            let repeat = reads.then(|| request.clone());
+            let repeat = reads.then(|| (request.clone(), self.attachment().writes));
             let order = Order::Call(id, request, asker(sender));
             self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
@@ -228,10 +232,13 @@ impl Client {
                 Ok(Ok(_)) if self.attachment().failure.is_some() => return Err(self.closed()),
                 Ok(Ok(Outcome::Unsent)) if self.attachment().is_gone => return Err(CLOSED),
                 Ok(Ok(Outcome::Unsent)) => return Err(ClientError::SessionExpired),
-                Ok(Ok(Outcome::Unknown)) if let Some(repeat) = repeat => request = repeat,
-                Ok(Ok(Outcome::Unknown)) => {
-                    return Err(ClientError::OutcomeUnknown("the session has ended"));
-                }
+                Ok(Ok(Outcome::Unknown)) => match repeat {
+                    Some((repeat, writes)) if writes == self.attachment().writes => {
+                        request = repeat
+                    }
+                    Some(_) => return Err(ClientError::OutcomeUnknown(OVERTAKEN)),
+                    None => return Err(ClientError::OutcomeUnknown("the session has ended")),
+                },
             }
         }
     }
@@ -456,7 +463,7 @@ impl Client {
     }
 
     /// Closes the session and deletes its ephemeral znodes. All clones of this handle are closed
-    /// too.
+    /// too. Its guards stop being held before the servers hear of it.
     ///
     /// If no server replies within three seconds, the session is left to expire.
     pub async fn close(self) {

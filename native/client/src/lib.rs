@@ -39,7 +39,7 @@
 //!
 //! # async fn example(client: Client) -> Result<(), ClientError> {
 //! let mut reader = client.settings("/config/mail");
-//! let settings = reader.next().await?;
+//! let settings = reader.next_event().await?;
 //! let update = Update {
 //!     version: Some(settings.version),
 //!     values: [("limit", "20"), ("burst", "5")]
@@ -73,13 +73,16 @@
 // These macros panic if the stream is closed or full.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
+// Rustdoc lists methods in the order of their modules, and `connect` comes first.
+mod client;
+
 mod access;
 mod cache;
 mod callback;
-mod client;
 mod dial;
 mod error;
 mod events;
+mod follower;
 #[doc(hidden)]
 pub mod internal;
 mod leadership;

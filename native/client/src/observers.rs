@@ -5,7 +5,7 @@ use otterkeeper_protocol::recipe::group::{GroupEvent, GroupMember, GroupWatcher}
 
 use crate::client::Client;
 use crate::error::ClientError;
-use crate::running::Running;
+use crate::follower::{Follower, stream};
 
 /// The leader of an election.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,17 +19,15 @@ pub struct Leader {
 
 /// Follows the leader of an election. Returned by [`Client::watch_leader`].
 #[derive(Debug)]
-pub struct LeaderWatch {
-    watcher: Running<LeaderWatcher>,
-    path: String,
-}
+pub struct LeaderWatch(Follower<LeaderWatcher, Option<Leader>>);
+
+stream!(LeaderWatch, Option<Leader>);
 
 /// Follows the members of a group. Returned by [`Client::members`].
 #[derive(Debug)]
-pub struct GroupWatch {
-    watcher: Running<GroupWatcher>,
-    path: String,
-}
+pub struct GroupWatch(Follower<GroupWatcher, Vec<GroupMember>>);
+
+stream!(GroupWatch, Vec<GroupMember>);
 
 impl Client {
     /// Returns the leader of the election at `path`, if it has one.
@@ -37,7 +35,7 @@ impl Client {
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
     pub async fn leader(&self, path: &str) -> Result<Option<Leader>, ClientError> {
-        self.look_for_leader(path, false).next().await
+        self.look_for_leader(path, false).next_event().await
     }
 
     /// Follows the leader of the election at `path`, which does not have to exist yet.
@@ -47,7 +45,7 @@ impl Client {
     /// # async fn example(client: Client) -> Result<(), ClientError> {
     /// let mut election = client.watch_leader("/elections/mail");
     /// loop {
-    ///     match election.next().await? {
+    ///     match election.next_event().await? {
     ///         Some(leader) => println!("{} leads", leader.name),
     ///         None => println!("nobody leads"),
     ///     }
@@ -62,8 +60,12 @@ impl Client {
     fn look_for_leader(&self, path: &str, follows: bool) -> LeaderWatch {
         let mut watcher = self.start(LeaderWatcher::new(path, follows));
         watcher.send(LeaderWatcher::start);
-        let path = path.into();
-        LeaderWatch { watcher, path }
+        LeaderWatch(Follower::new(watcher, path, |znode| {
+            Ok(znode?.map(|znode| Leader {
+                name: String::from_utf8_lossy(&znode.data).into_owned(),
+                token: znode.token,
+            }))
+        }))
     }
 
     /// Follows the members of the group at `path`. [`Client::get_members`] reads them once.
@@ -74,7 +76,7 @@ impl Client {
     /// let _membership = client.join("/groups/workers", "10.0.0.7").await?;
     /// let mut group = client.members("/groups/workers");
     /// loop {
-    ///     println!("{} members", group.next().await?.len());
+    ///     println!("{} members", group.next_event().await?.len());
     /// }
     /// # }
     /// ```
@@ -82,8 +84,10 @@ impl Client {
     pub fn members(&self, path: &str) -> GroupWatch {
         let mut watcher = self.start(GroupWatcher::new(path));
         watcher.send(GroupWatcher::call);
-        let path = path.into();
-        GroupWatch { watcher, path }
+        GroupWatch(Follower::new(watcher, path, |event| match event {
+            GroupEvent::Present(members) => Ok(members),
+            GroupEvent::Failed(error) => Err(error),
+        }))
     }
 }
 
@@ -93,13 +97,8 @@ impl LeaderWatch {
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
-    pub async fn next(&mut self) -> Result<Option<Leader>, ClientError> {
-        let znode = self.watcher.next().await?;
-        let znode = znode.map_err(|error| ClientError::Refused(error, self.path.clone()))?;
-        Ok(znode.map(|znode| Leader {
-            name: String::from_utf8_lossy(&znode.data).into_owned(),
-            token: znode.token,
-        }))
+    pub async fn next_event(&mut self) -> Result<Option<Leader>, ClientError> {
+        self.0.next_event().await
     }
 }
 
@@ -109,10 +108,7 @@ impl GroupWatch {
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
-    pub async fn next(&mut self) -> Result<Vec<GroupMember>, ClientError> {
-        match self.watcher.next().await? {
-            GroupEvent::Present(members) => Ok(members),
-            GroupEvent::Failed(error) => Err(ClientError::Refused(error, self.path.clone())),
-        }
+    pub async fn next_event(&mut self) -> Result<Vec<GroupMember>, ClientError> {
+        self.0.next_event().await
     }
 }

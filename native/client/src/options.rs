@@ -1,5 +1,6 @@
 //! The options of a connection.
 
+use core::fmt;
 use core::time::Duration;
 
 use otterkeeper_protocol::request::Acl;
@@ -17,6 +18,20 @@ pub struct ConnectOptions {
     pub(crate) request_timeout: Duration,
     pub(crate) tls: Option<Tls>,
     pub(crate) default_acl: Vec<Acl>,
+    pub(crate) login: Option<Login>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Login {
+    pub(crate) user: String,
+    pub(crate) password: String,
+}
+
+impl fmt::Debug for Login {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut login = f.debug_struct("Login");
+        login.field("user", &self.user).finish_non_exhaustive()
+    }
 }
 
 impl ConnectOptions {
@@ -31,6 +46,7 @@ impl ConnectOptions {
             request_timeout: Duration::from_secs(15),
             tls: None,
             default_acl: Acl::inherited(),
+            login: None,
         }
     }
 
@@ -65,6 +81,14 @@ impl ConnectOptions {
     #[must_use]
     pub const fn shuffle(mut self, shuffle: bool) -> Self {
         self.shuffle = shuffle;
+        self
+    }
+
+    /// Makes the client [authenticate](crate::Client::authenticate) when it connects.
+    #[must_use]
+    pub fn login(mut self, user: &str, password: &str) -> Self {
+        let (user, password) = (user.into(), password.into());
+        self.login = Some(Login { user, password });
         self
     }
 

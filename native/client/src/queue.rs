@@ -30,6 +30,8 @@ pub struct EntryGuard {
     token: u64,
     /// The event that made [`EntryGuard::lost`] complete.
     loss: Option<JobEvent>,
+    /// The client's count of outages when the entry was taken.
+    outages: u64,
 }
 
 impl Client {
@@ -102,6 +104,7 @@ impl Client {
                 value,
                 token: token.0,
                 loss: None,
+                outages: self.attachment().outages,
             }),
             Some(JobEvent::Failed(error, path)) => Err(ClientError::Refused(error, path)),
             _ => Err(self.closed()),
@@ -155,6 +158,13 @@ impl EntryGuard {
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.loss.is_none() && !self.worker.has_event() && self.worker.lease.is_certain()
+    }
+
+    /// Returns whether the client has lost its connection, or a request has timed out, since the
+    /// entry was taken. If the job has failed, the entry may then not be to blame.
+    #[must_use]
+    pub fn has_seen_outage(&self) -> bool {
+        self.client.attachment().outages > self.outages
     }
 
     /// The lease of the session that owns the claim.

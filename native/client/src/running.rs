@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::error::ClientError;
 use crate::lease::Lease;
 use crate::mailbox;
-use crate::task::{Asker, Order, created_ephemeral, discard, next_id, seed};
+use crate::task::{Order, created_ephemeral, discard, next_id, seed};
 
 /// A recipe running on a session. It makes progress only while [`Running::next_event`] is being
 /// awaited.
@@ -127,13 +127,9 @@ impl<R: Recipe> Running<R> {
     fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Event>)) {
         let mut out = RunnerOutput::default();
         act(&mut self.runner, &mut out);
-        for (id, request) in out.requests {
-            let asker = Asker::Recipe(self.id, id);
+        for call in out.requests {
             // If the client is closed, `next_event` says so.
-            let _ = self
-                .client
-                .orders()
-                .send(Order::Call(next_id(), request, asker));
+            let _ = self.client.orders().send(Order::RecipeCall(self.id, call));
         }
         self.ready.extend(out.events);
     }

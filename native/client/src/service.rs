@@ -1,21 +1,18 @@
 //! Follows the addresses of a service.
 
 use bytes::Bytes;
-use futures_util::Stream;
-use futures_util::stream::unfold;
 use otterkeeper_protocol::recipe::group::GroupMember;
 use otterkeeper_protocol::recipe::service::{Directory, DirectoryEvent};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED};
-use crate::running::Running;
+use crate::follower::{Follower, stream};
 
-/// A live view of a service's addresses. Returned by [`Client::service`].
+/// Follows a service's addresses. Returned by [`Client::service`].
 #[derive(Debug)]
-pub struct ServiceWatch {
-    directory: Running<Directory>,
-    path: String,
-}
+pub struct ServiceWatch(Follower<Directory, ServiceEvent>);
+
+stream!(ServiceWatch, ServiceEvent);
 
 /// A change to a service's addresses. Each member's data is its address.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,10 +48,13 @@ impl Client {
     pub fn service(&self, path: &str) -> ServiceWatch {
         let mut directory = self.start(Directory::new(path));
         directory.send(Directory::look);
-        ServiceWatch {
-            directory,
-            path: path.into(),
-        }
+        ServiceWatch(Follower::new(directory, path, |event| match event {
+            DirectoryEvent::All(members) => Ok(ServiceEvent::Snapshot(members)),
+            DirectoryEvent::Came(member) => Ok(ServiceEvent::Added(member)),
+            DirectoryEvent::Changed(member) => Ok(ServiceEvent::Changed(member)),
+            DirectoryEvent::Went(member) => Ok(ServiceEvent::Removed(member)),
+            DirectoryEvent::Failed(error) => Err(error),
+        }))
     }
 }
 
@@ -66,29 +66,11 @@ impl ServiceWatch {
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
     pub async fn next_event(&mut self) -> Result<ServiceEvent, ClientError> {
-        Ok(match self.directory.next().await? {
-            DirectoryEvent::All(members) => ServiceEvent::Snapshot(members),
-            DirectoryEvent::Came(member) => ServiceEvent::Added(member),
-            DirectoryEvent::Changed(member) => ServiceEvent::Changed(member),
-            DirectoryEvent::Went(member) => ServiceEvent::Removed(member),
-            DirectoryEvent::Failed(error) => {
-                return Err(ClientError::Refused(error, self.path.clone()));
-            }
-        })
+        self.0.next_event().await
     }
 
-    /// Converts the watch into a `Stream` of events, which ends after the first error.
-    pub fn into_stream(self) -> impl Stream<Item = Result<ServiceEvent, ClientError>> + Send {
-        unfold(Some(self), async |watch| {
-            let mut watch = watch?;
-            let event = watch.next_event().await;
-            let goes_on = event.is_ok();
-            Some((event, goes_on.then_some(watch)))
-        })
-    }
-
-    /// Returns the currently known addresses, in unspecified order.
+    /// Returns the addresses in unspecified order. They change only while events are being read.
     pub fn addresses(&self) -> impl Iterator<Item = &Bytes> {
-        self.directory.recipe().addresses()
+        self.0.running.recipe().addresses()
     }
 }

@@ -1,21 +1,19 @@
 //! An async API for the settings recipe.
 
-use futures_util::Stream;
-use futures_util::stream::unfold;
 use otterkeeper_protocol::recipe::settings::{
     Reader, Settings, SettingsEvent, Update, Writer, Written,
 };
 
 use crate::client::Client;
 use crate::error::ClientError;
+use crate::follower::{Follower, stream};
 use crate::running::{Running, unique};
 
 /// Reads a group of settings and watches it for changes. Returned by [`Client::settings`].
 #[derive(Debug)]
-pub struct SettingsReader {
-    reader: Running<Reader>,
-    path: String,
-}
+pub struct SettingsReader(Follower<Reader, Settings>);
+
+stream!(SettingsReader, Settings);
 
 impl Client {
     /// Returns a consistent snapshot of the settings under `path`.
@@ -26,8 +24,7 @@ impl Client {
     pub async fn get_settings(&self, path: &str) -> Result<Settings, ClientError> {
         let mut reader = self.start(Reader::new(path));
         reader.send(Reader::load);
-        let path = path.into();
-        SettingsReader { reader, path }.next().await
+        SettingsReader::new(reader, path).next_event().await
     }
 
     /// Reads the settings under `path` and watches them for changes.
@@ -36,10 +33,7 @@ impl Client {
     pub fn settings(&self, path: &str) -> SettingsReader {
         let mut reader = self.start(Reader::new(path));
         reader.send(Reader::read);
-        SettingsReader {
-            reader,
-            path: path.into(),
-        }
+        SettingsReader::new(reader, path)
     }
 
     /// Updates several settings atomically. Keys whose value is `None` are deleted.
@@ -70,6 +64,13 @@ impl Client {
 }
 
 impl SettingsReader {
+    fn new(reader: Running<Reader>, path: &str) -> Self {
+        Self(Follower::new(reader, path, |event| match event {
+            SettingsEvent::Now(settings) => Ok(settings),
+            SettingsEvent::Failed(error) => Err(error),
+        }))
+    }
+
     /// Returns a consistent snapshot of the settings.
     ///
     /// The first call returns the current settings; later calls wait for a change. Changes in quick
@@ -77,23 +78,7 @@ impl SettingsReader {
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
-    pub async fn next(&mut self) -> Result<Settings, ClientError> {
-        match self.reader.next_event().await {
-            Some(SettingsEvent::Now(settings)) => Ok(settings),
-            Some(SettingsEvent::Failed(error)) => {
-                Err(ClientError::Refused(error, self.path.clone()))
-            }
-            None => Err(self.reader.client.closed()),
-        }
-    }
-
-    /// Converts the reader into a `Stream` of snapshots, which ends after the first error.
-    pub fn into_stream(self) -> impl Stream<Item = Result<Settings, ClientError>> + Send {
-        unfold(Some(self), async |reader| {
-            let mut reader = reader?;
-            let settings = reader.next().await;
-            let goes_on = settings.is_ok();
-            Some((settings, goes_on.then_some(reader)))
-        })
+    pub async fn next_event(&mut self) -> Result<Settings, ClientError> {
+        self.0.next_event().await
     }
 }

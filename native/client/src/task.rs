@@ -12,8 +12,8 @@ use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::part_arrived;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::Routes;
-use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response, WatchEvent};
+use otterkeeper_protocol::internal::{Call, Router, RouterOutput};
+use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::yield_now;
@@ -48,6 +48,10 @@ pub(crate) struct Attachment {
     pub(crate) disconnect: Option<String>,
     /// Why the client has closed by itself.
     pub(crate) failure: Option<&'static str>,
+    /// How often the client has lost its connection, or a request has timed out.
+    pub(crate) outages: u64,
+    /// How many writes the client has been given.
+    pub(crate) writes: u64,
     pub(crate) is_gone: bool,
     pub(crate) is_read_only: bool,
     pub(crate) queues: Queues,
@@ -58,12 +62,14 @@ pub(crate) struct Attachment {
 pub(crate) enum Order {
     /// Send a request as the call with this ID, and give its outcome to the asker.
     Call(u64, Request, Asker),
-    /// Cancel this call, and report whether it was still unsent.
+    /// Cancel this call, which has timed out, and report whether it was still unsent.
     Withdraw(u64, oneshot::Sender<bool>),
     /// Send the session's events, and those of the application's watches, to this channel.
     Listen(mpsc::UnboundedSender<Event>),
     /// Send the session's events, and the watch events of these paths, to the recipe with this ID.
     AddRecipe(u64, Option<Vec<String>>, mailbox::Sender),
+    /// Send a request of the recipe with this ID.
+    RecipeCall(u64, Call),
     RemoveRecipe(u64),
     /// End the task and leave the session to expire.
     Stop,
@@ -75,8 +81,8 @@ pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
     /// One of our own tools, whose calls are treated like a recipe's.
     Tool(oneshot::Sender<Outcome>),
-    /// A recipe's ID, and its own ID for the request.
-    Recipe(u64, u64),
+    /// The router, with its own ID for the request.
+    Router(u64),
     /// A recipe that has ended, and cleans up.
     Nobody,
 }
@@ -116,7 +122,7 @@ pub(crate) struct Task {
     arrivals_sender: mpsc::Sender<(u64, Arrival)>,
     listeners: Vec<mpsc::UnboundedSender<Event>>,
     recipes: HashMap<u64, mailbox::Sender>,
-    routes: Routes,
+    router: Router,
     askers: HashMap<u64, Asker>,
 }
 
@@ -146,7 +152,7 @@ impl Task {
             arrivals_sender,
             listeners: Vec::new(),
             recipes: HashMap::new(),
-            routes: Routes::default(),
+            router: Router::default(),
             askers: HashMap::new(),
         }
     }
@@ -201,6 +207,7 @@ impl Task {
             Order::Call(id, request, asker) => self.call(id, request, asker),
             Order::Withdraw(id, reply) => {
                 self.askers.remove(&id);
+                self.lock_attachment().outages += 1;
                 let _ = reply.send(self.core.withdraw(id));
             }
             Order::Listen(listener) => {
@@ -217,12 +224,13 @@ impl Task {
             }
             Order::AddRecipe(id, paths, events) => {
                 self.greeting().and_then(|event| events.send(event));
-                self.routes.add(id, paths);
+                self.router.add(id, paths);
                 self.recipes.insert(id, events);
             }
+            Order::RecipeCall(id, call) => self.route(|router, out| router.call(id, call, out)),
             Order::RemoveRecipe(id) => {
                 self.recipes.remove(&id);
-                if let Some((path, mode)) = self.routes.remove(id)
+                if let Some((path, mode)) = self.route(|router, out| router.remove(id, out))
                     && let Some(removal) = self.core.release_watch(path, mode)
                 {
                     self.call(next_id(), removal, Asker::Nobody);
@@ -233,8 +241,8 @@ impl Task {
     }
 
     fn call(&mut self, id: u64, request: Request, asker: Asker) {
-        if let Asker::Recipe(recipe, _) = asker {
-            self.routes.note(recipe, &request);
+        if request.ops().is_some() {
+            self.lock_attachment().writes += 1;
         }
         let is_plain = matches!(asker, Asker::Call(_));
         self.askers.insert(id, asker);
@@ -380,16 +388,8 @@ impl Task {
                     ) => {
                         drop(sender.send(outcome));
                     }
-                    (Some(Asker::Recipe(recipe, id)), Event::Done { outcome, .. }) => {
-                        let event = Event::Done { id, outcome };
-                        let undelivered = match self.recipes.get(&recipe) {
-                            Some(events) => events.send(event),
-                            None => Some(event),
-                        };
-                        // A recipe that was dropped meanwhile leaves no znode.
-                        if let Some(path) = undelivered.as_ref().and_then(created_ephemeral) {
-                            self.ordered(discard(path.to_owned()));
-                        }
+                    (Some(Asker::Router(id)), Event::Done { outcome, .. }) => {
+                        self.route(|router, out| router.handle(Event::Done { id, outcome }, out));
                     }
                     _ => {}
                 };
@@ -425,32 +425,43 @@ impl Task {
             drop(attachment);
             crate::log::record(&event, &server, cause.as_deref());
         }
-        self.send_to_recipes(&event);
+        self.route(|router, out| router.handle(event.clone(), out));
         if !(is_for_recipes && matches!(event, Event::Watch(_))) {
             self.listeners
                 .retain(|listener| listener.send(event.clone()).is_ok());
         }
     }
 
-    /// A recipe that has gone is about to be removed, so failures do not matter.
-    fn send_to_recipes(&mut self, event: &Event) {
-        let ids = match event {
-            Event::Watch(WatchEvent { path, .. }) | Event::Missed { path } => {
-                self.routes.receivers(path)
+    /// Calls the router, and carries out what it wants.
+    fn route<T>(&mut self, act: impl FnOnce(&mut Router, &mut RouterOutput) -> T) -> T {
+        let mut out = RouterOutput::default();
+        let result = act(&mut self.router, &mut out);
+        for (recipe, event) in out.events {
+            self.send_to_recipe(recipe, event);
+        }
+        for (id, request) in out.requests {
+            self.call(next_id(), request, Asker::Router(id));
+        }
+        result
+    }
+
+    fn send_to_recipe(&mut self, id: u64, event: Event) {
+        let undelivered = match (self.recipes.get_mut(&id), self.router.watch_of(id), &event) {
+            (Some(events), Some(path), Event::Watch(_)) => {
+                return events.send_or_overflow(&event, path);
             }
-            _ => self.recipes.keys().copied().collect(),
+            (Some(events), ..) => events.send(event),
+            (None, ..) => Some(event),
         };
-        for id in ids {
-            match (self.recipes.get_mut(&id), self.routes.watch_of(id), event) {
-                (Some(events), Some(path), Event::Watch(_)) => events.send_or_overflow(event, path),
-                (Some(events), ..) => drop(events.send(event.clone())),
-                (None, ..) => {}
-            }
+        // A recipe that was dropped meanwhile leaves no znode.
+        if let Some(path) = undelivered.as_ref().and_then(created_ephemeral) {
+            self.ordered(discard(path.to_owned()));
         }
     }
 
     fn disconnected(&mut self, reason: Option<CloseReason>) {
         let why = self.unreachable.take();
+        self.lock_attachment().outages += 1;
         self.lock_attachment().disconnect = match &why {
             Some(NoConnection::Answered(cause)) => Some(cause.clone()),
             _ => None,

@@ -115,6 +115,7 @@ impl Client {
     /// An entry is deleted if the handler succeeds, and [set aside](EntryGuard::set_aside) if it
     /// fails or panics. If the claim [may be lost](EntryGuard::lost), the handler's future is
     /// dropped, the entry returns to the queue, and the work continues once the servers answer.
+    /// The entry also returns if its job fails during an [outage](EntryGuard::has_seen_outage).
     ///
     /// All handlers run in the caller's task, so move blocking work to another thread. Dropping
     /// this future cancels them, and returns their entries to the queue. [`Client::work_until`]
@@ -229,7 +230,8 @@ async fn run<E: Display>(
         report.send(&"its claim may have been lost");
         return entry.give_back().await;
     };
-    if job.attempt.is_given_back.load(Ordering::Relaxed) {
+    let is_excused = result.is_err() && entry.has_seen_outage();
+    if is_excused || job.attempt.is_given_back.load(Ordering::Relaxed) {
         report.send(
             &result
                 .err()

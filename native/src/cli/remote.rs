@@ -18,6 +18,7 @@ use otterkeeper_node::request::{Error, Request};
 use otterkeeper_node::service::path::MIRROR;
 use otterkeeper_server::os::quoting::shell_word;
 use otterkeeper_server::security::Secret;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use self::advice::{explain, explain_connect};
@@ -29,6 +30,9 @@ use super::console::failure::{FAILED, Failure, MISUSED, UNKNOWN, UNREACHABLE, co
 use super::console::print::errln;
 use super::console::signals::end_by;
 use super::console::terminal::{print_error, stdout};
+
+/// The variable in which a shell passes its logins, as JSON, to the commands that it starts.
+const SHELL_LOGINS: &str = "_OTTERKEEPER_SHELL_LOGINS";
 
 /// The option that names the servers.
 #[derive(clap::Args)]
@@ -105,7 +109,7 @@ pub(crate) enum Output {
 }
 
 /// Credentials of the client.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Auth {
     pub(crate) scheme: String,
     pub(crate) proof: String,
@@ -128,6 +132,11 @@ impl Remote {
         mut self,
         work: impl AsyncFnOnce(&mut Session) -> Result<(), Failure>,
     ) -> anyhow::Result<ExitCode> {
+        if self.auth.is_empty()
+            && let Ok(logins) = std::env::var(SHELL_LOGINS)
+        {
+            self.auth = serde_json::from_str(&logins)?;
+        }
         // Some commands also send HTTP requests, which need the same rights as the session.
         if let Some(token) = self.auth.iter().find(|auth| auth.scheme == "token") {
             self.servers.access.admin_token = Some(token.proof.clone());

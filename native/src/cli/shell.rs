@@ -21,7 +21,7 @@ use super::args::payload::StandardInput;
 use super::args::values::{server, znode};
 use super::console::failure::{FAILED, Failure, UNKNOWN};
 use super::console::print::errln;
-use super::remote::{Remote, Session};
+use super::remote::{Auth, Remote, Session};
 use super::session_command::{SessionCommand, with_dashes};
 
 /// Number of lines that `history` shows.
@@ -76,7 +76,7 @@ enum ShellCommand {
     History,
     /// Rerun a command from the history.
     Redo { number: usize },
-    /// Open a new session on these servers, or on those given on the command line.
+    /// Close the session, and open one on these servers or on those given on the command line.
     Connect {
         #[arg(value_name = "HOST:PORT,...", value_delimiter = ',', value_parser = server)]
         servers: Vec<String>,
@@ -97,7 +97,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             typed: Vec::new(),
             watches_muted: false,
             code: 0,
-            closed: false,
         };
         let commands = ShellCommand::command();
         let commands = commands
@@ -155,8 +154,6 @@ struct Shell {
     watches_muted: bool,
     /// The exit code of the lines so far.
     code: u8,
-    /// Whether `close` has closed the session.
-    closed: bool,
 }
 
 impl Shell {
@@ -171,38 +168,48 @@ impl Shell {
             self.typed.remove(0);
         }
         self.typed.push(line.to_owned());
-        let words = split(line).unwrap_or_default();
-        if words
-            .first()
-            .is_some_and(|command| outside::COMMANDS.contains(&&**command))
-        {
-            if let Err(failure) = outside::run(session, &words).await {
-                self.fail(session, failure);
-            }
-            return false;
-        }
-        let parsed = match parse(line) {
+        let outcome = match parse(line) {
             Ok(ShellCommand::Redo { number }) => match self.typed.get(number) {
                 Some(again) if !again.starts_with("redo") => {
                     let again = again.clone();
                     errln!("{again}");
-                    parse(&again)
+                    self.run_line(session, &again, parse(&again)).await
                 }
                 _ => Err(Failure::Usage(format!(
                     "line {number} is not in the history"
                 ))),
             },
-            parsed => parsed,
+            parsed => self.run_line(session, line, parsed).await,
         };
-        let outcome = match parsed {
-            Ok(ShellCommand::Quit) => return true,
-            Ok(line) => self.run(session, line).await,
-            Err(failure) => Err(failure),
-        };
-        if let Err(failure) = outcome {
+        outcome.unwrap_or_else(|failure| {
             self.fail(session, failure);
+            false
+        })
+    }
+
+    /// Returns true if the shell should end.
+    async fn run_line(
+        &mut self,
+        session: &mut Session<'_>,
+        line: &str,
+        parsed: Result<ShellCommand, Failure>,
+    ) -> Result<bool, Failure> {
+        let name = line.split_ascii_whitespace().next().unwrap_or_default();
+        match parsed {
+            Ok(ShellCommand::Quit) => return Ok(true),
+            Ok(command) => self.run(session, command).await?,
+            Err(_) if outside::COMMANDS.contains(&name) => {
+                outside::run(session, &split(line).map_err(Failure::Usage)?).await?;
+            }
+            Err(failure) => {
+                // The next lines are meant for other servers, even if those were mistyped.
+                if name == "connect" && matches!(failure, Failure::Usage(_)) {
+                    session.close().await;
+                }
+                return Err(failure);
+            }
         }
-        false
+        Ok(false)
     }
 
     fn fail(&mut self, session: &Session<'_>, failure: Failure) {
@@ -214,16 +221,14 @@ impl Shell {
     }
 
     async fn run(&mut self, session: &mut Session<'_>, line: ShellCommand) -> Result<(), Failure> {
+        if let ShellCommand::Session(_)
+        | ShellCommand::Addauth { .. }
+        | ShellCommand::AddWatch { .. }
+        | ShellCommand::Removewatches { .. } = line
+        {
+            session.require_open()?;
+        }
         match line {
-            ShellCommand::Session(_)
-            | ShellCommand::Addauth { .. }
-            | ShellCommand::AddWatch { .. }
-            | ShellCommand::Removewatches { .. }
-                if self.closed =>
-            {
-                let what = "the session is closed; run `connect` to open a new one";
-                Err(Failure::Usage(what.into()))
-            }
             ShellCommand::Session(command) => {
                 let reading = spawn_blocking(|| command.prepare(StandardInput::Commands));
                 reading.await.map_err(io::Error::from)??.run(session).await
@@ -236,9 +241,10 @@ impl Shell {
                 session
                     .request(&format!("addauth {scheme}"), request)
                     .await?;
-                if scheme == "digest" {
-                    session.add_digest(auth);
-                }
+                session.add_login(Auth {
+                    scheme,
+                    proof: auth,
+                });
                 Ok(())
             }
             ShellCommand::AddWatch { mode, path } => {
@@ -289,14 +295,9 @@ impl Shell {
                 }
                 Ok(())
             }
-            ShellCommand::Connect { servers } => {
-                session.reconnect(&servers).await?;
-                self.closed = false;
-                Ok(())
-            }
+            ShellCommand::Connect { servers } => session.reconnect(&servers).await,
             ShellCommand::Close => {
                 session.close().await;
-                self.closed = true;
                 errln!("the session is closed; run `connect` to open a new one");
                 Ok(())
             }

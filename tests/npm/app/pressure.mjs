@@ -17,7 +17,8 @@ export async function underPressure({ addresses, dev }, startWorker) {
     sessionTimeout: 30_000,
     webSocket: (url) => new WebSocket(url, { ca }),
   };
-  const [client, producer] = [await connect(options), await connect(options)];
+  const client = await connect(options);
+  const producer = await connect({ servers: addresses.http, sessionTimeout: 30_000, ca });
   const [names, saved] = [[], []];
   let [wasFull, hasKilled] = [false, false];
   const signal = client.clock.timeout(120_000);

@@ -283,3 +283,36 @@ simulated("an error's stack has the caller", async (a) => {
     await assert.rejects(caller, { stack: /at async caller/ }, name);
   }
 });
+
+simulated("a burst on a semaphore keeps its order and its limit", async (a) => {
+  const order = [];
+  let running = 0;
+  const task = (number) => async () => {
+    assert.ok(++running <= 3);
+    order.push(number);
+    await a.clock.sleep(1);
+    running--;
+  };
+  await a.ensurePath("/permits");
+  await a.elect("/e", () => Promise.all(times(500, (it) => a.lock("/permits", task(it), { limit: 3 }))));
+  assert.deepEqual(order, times(500, Number));
+});
+
+simulated("only signal ends a cache, and its readers with it", async (a) => {
+  const [wait, whole, one] = times(3, () => new AbortController());
+  const cache = await a.cache("/c", { waitSignal: wait.signal, signal: whole.signal });
+  const [first, second] = [cache.changes({ signal: one.signal }), cache.changes()];
+  wait.abort();
+  one.abort("one");
+  await a.create("/c");
+  await assert.rejects(first.next(), /one/);
+  assert.equal((await second.next()).value.path, "/c");
+  whole.abort("whole");
+  for (const reader of [second, cache.changes()]) await assert.rejects(reader.next(), /whole/);
+  await assert.rejects(a.watch("/c", { waitSignal: AbortSignal.abort("wait") }), /wait/);
+});
+
+simulated("disposing of a client closes it", async (a) => {
+  await a[Symbol.asyncDispose]();
+  await assert.rejects(a.get("/"), { code: "CLOSED" });
+});

@@ -1,6 +1,6 @@
 // The package's declarations, as a strict application sees them.
 
-import { type Client, connect } from "otterkeeper";
+import { type Client, type OtterkeeperError, connect } from "otterkeeper";
 import { simulate } from "otterkeeper/testing";
 
 const client: Client = await connect({
@@ -19,3 +19,12 @@ await client.elect("/e", ({ signal }) => client.work("/q", (job) => job.giveBack
 await client.lock("/a", () => {}, { rejoin: true });
 // @ts-expect-error: a job has no attempts.
 await client.work("/q", (job) => job.attempts);
+export const response = new Response((await client.get("/a")).data);
+export async function withClient(): Promise<void> {
+  const own = await connect({ servers: "127.0.0.1:8080", ca: "PEM" });
+  await own[Symbol.asyncDispose]();
+}
+export function isMissing(error: OtterkeeperError): boolean {
+  // @ts-expect-error: there is no such code.
+  return error.code === "NO_NOED" || error.code === "NO_NODE";
+}

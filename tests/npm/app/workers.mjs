@@ -31,6 +31,21 @@ simulated("work sets aside the jobs that fail, and reports them", async (a, b, c
   await Promise.all([a.shutdown(), working]);
 });
 
+for (const options of [{ sessionTimeout: 30_000 }, { requestTimeout: 3000 }])
+  simulated(`an outage sets no job aside with ${JSON.stringify(options)}`, async (_, b, cluster) => {
+    const a = await cluster.connect(options);
+    await fill(a, ...times(10, String));
+    const handler = async () => (await a.clock.sleep(3000), a.get("/q"));
+    const working = a.work("/q", handler, { concurrency: 10, onError: assert.ifError, onGiveBack() {} });
+    await cluster.advance(2000);
+    cluster.kill(1), cluster.kill(2);
+    await cluster.advance(25_000);
+    cluster.heal();
+    await cluster.advance(120_000);
+    assert.deepEqual([await entries(b), await failed(b)], [[], undefined]);
+    await Promise.all([a.shutdown(), working]);
+  });
+
 simulated("a shutdown lets work finish its jobs, and start no more", async (a, b, cluster) => {
   await fill(a, ...times(20, String));
   let started = 0;

@@ -318,14 +318,14 @@ fn a_renewal_wakes_no_poll_and_no_reader_of_the_group() {
     run(async {
         let client = Client::connect(ConnectOptions::new([znodes.0])).await;
         let mut group = client.unwrap().members("/web");
-        assert_eq!(group.next().await.unwrap()[0].data, "old");
+        assert_eq!(group.next_event().await.unwrap()[0].data, "old");
         for _ in 0..20 {
             renew("old", 200);
-            let woken = timeout(Duration::from_millis(10), group.next()).await;
+            let woken = timeout(Duration::from_millis(10), group.next_event()).await;
             assert!(woken.is_err());
         }
         renew("new", 200);
-        assert_eq!(group.next().await.unwrap()[0].data, "new");
+        assert_eq!(group.next_event().await.unwrap()[0].data, "new");
     });
 }
 

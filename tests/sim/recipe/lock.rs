@@ -329,7 +329,8 @@ fn one_watch_fires_for_each_release() {
         world.command(holder, unlock(Kind::Exclusive));
         world.run(Span::from_ms(500));
         let watches = world.heard.iter();
-        let watches = watches.filter(|(_, event)| matches!(event, ClientEvent::Watch(_)));
+        // The holder watches its own znode too.
+        let watches = watches.filter(|(client, event)| *client != holder && matches!(event, ClientEvent::Watch(_)));
         let expected = usize::from(holder.0 < CLIENTS);
         assert_eq!(watches.count(), expected, "after {holder:?}");
     }
@@ -367,7 +368,8 @@ fn a_lost_answer_leaves_no_orphan() {
         let reply = world.flight(|flight| {
             flight.to == End::Client(first)
                 && matches!(&flight.body, PacketBody::Reply { reply, .. }
-                    if matches!(reply.result, Ok(Response::Created { ref path, .. }) if path.contains("__lock__")))
+                    if matches!(reply.result.clone().and_then(Response::into_last),
+                        Ok(Response::Created { path, .. }) if path.contains("__lock__")))
         });
         world.sim.intervene(&SimAction::DropFlight(reply));
         if release_meanwhile {

@@ -1,5 +1,6 @@
 //! Every recipe against a real node, in every order in which the requests of a few rivals and the
-//! edits of an operator can arrive. Each scenario checks its recipe's guarantees after every step.
+//! edits of an operator can arrive, or with a lost reply, an expired session or a close. Each
+//! scenario checks its recipe's guarantees after every step.
 //!
 //! Requests name znodes by path and version, so none can detect that its znode was deleted and
 //! created again with the same version while it was in flight. The scenarios excuse only that, and
@@ -17,6 +18,7 @@ mod barrier;
 mod counter;
 mod group;
 mod lock;
+mod outcomes;
 mod producer;
 mod queue;
 mod retry;

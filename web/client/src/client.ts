@@ -28,6 +28,7 @@ import type {
   Credentials,
   Data,
   ElectOptions,
+  FollowOptions,
   JoinOptions,
   Leader,
   LockHold,
@@ -52,6 +53,12 @@ import type {
 import { Stream, abortable } from "./waiting.js";
 import { cache, watch } from "./watches.js";
 import { runWorkers } from "./workers.js";
+
+declare global {
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
 
 const CLOSE_LIMIT = 3000;
 
@@ -127,6 +134,11 @@ export class Client {
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#session.close(CLOSE_LIMIT));
+  }
+
+  /** Closes the client at the end of the block that has declared it with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /**
@@ -263,15 +275,16 @@ export class Client {
   /** Resolves once the watch is set. Each later change arrives once, or an overflow does. */
   async watch(
     path: string,
-    options: Abortable & { recursive?: boolean } = {},
+    options: FollowOptions & { recursive?: boolean } = {},
   ): Promise<Subscription<WatchEvent>> {
-    const { recursive = false, signal } = known(options, "recursive signal");
-    return watch(this.#session, path, recursive, signal);
+    const { recursive = false } = known(options, "recursive signal waitSignal");
+    return watch(this.#session, path, recursive, options);
   }
 
   /** Resolves once the subtree is loaded, and keeps that copy up to date until it is closed. */
-  async cache(path: string, options?: Abortable): Promise<TreeCache> {
-    return cache(this.#session, path, signalOf(options));
+  async cache(path: string, options: FollowOptions = {}): Promise<TreeCache> {
+    signalOf(options, "signal waitSignal");
+    return cache(this.#session, path, options);
   }
 
   /**
@@ -386,7 +399,7 @@ export class Client {
   /**
    * Runs `handler` on a queue's entries until a signal, `shutdown()` or `close()` stops it, and
    * resolves when the running jobs have ended. An entry is deleted if the handler returns and set
-   * aside if it throws, but goes back if `job.signal` has aborted by then.
+   * aside if it throws, but goes back if `job.signal` has aborted or there was an outage meanwhile.
    * Rejects, after the running jobs, if the servers refuse a request or the client fails.
    */
   async work(

@@ -5,11 +5,13 @@ import { ConnectionError } from "./errors.js";
 import { INHERITED, fromAcl, integer, known } from "./messages.js";
 import { type Runtime, type WebSocketLike, realRuntime } from "./runtime.js";
 import { Session } from "./session.js";
-import type { Abortable, Acl, Credentials } from "./types.js";
+import type { Acl, Credentials } from "./types.js";
 import { abortable } from "./waiting.js";
 import { Engine, load } from "./wasm/engine.js";
 
-export interface ConnectOptions extends Abortable {
+export interface ConnectOptions {
+  /** Cancels the call. Once it has resolved, only `close()` ends the client. */
+  signal?: AbortSignal;
   /**
    * The servers' HTTP ports, each as `HOST:PORT` or a URL. A string may list several, with commas.
    */
@@ -29,6 +31,8 @@ export interface ConnectOptions extends Abortable {
   auth?: Credentials;
   /** The ACL of all znodes that this client creates, unless a call names its own. */
   acl?: Acl[];
+  /** In Node: connects with TLS, and trusts only these PEM certificates. */
+  ca?: string | Uint8Array | (string | Uint8Array)[];
   /** Creates the WebSockets, for example with a client certificate. */
   webSocket?: (url: string) => WebSocketLike;
   /** @internal */
@@ -36,10 +40,12 @@ export interface ConnectOptions extends Abortable {
 }
 
 const OPTIONS =
-  "servers sessionTimeout connectTimeout requestTimeout requestBytes auth acl webSocket signal runtime";
+  "servers sessionTimeout connectTimeout requestTimeout requestBytes auth acl ca webSocket signal runtime";
 
-function toUrl(server: string): string {
-  const url = new URL(server.includes("://") ? server.replace(/^http/, "ws") : `ws://${server}`);
+function toUrl(server: string, hasCa: boolean): string {
+  const scheme = server.includes("://") ? "" : hasCa ? "wss://" : "ws://";
+  const url = new URL((scheme + server).replace(/^http/, "ws"));
+  if (hasCa && url.protocol === "ws:") throw new TypeError("with ca, a server's URL must be wss");
   if (!/^wss?:$/.test(url.protocol) || url.username || url.search)
     throw new TypeError(
       "a server must be HOST:PORT, or a ws(s) URL without credentials or a query",
@@ -57,6 +63,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     requestBytes = 2 << 20,
     auth,
     acl,
+    ca,
     signal,
   } = known(options, OPTIONS);
   for (const [name, value] of Object.entries({
@@ -69,11 +76,11 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const urls = String(servers)
     .split(/[\s,]+/)
     .filter(Boolean)
-    .map(toUrl);
+    .map((server) => toUrl(server, ca !== undefined));
   if (urls.length === 0) throw new TypeError("servers must name at least one server");
 
   await load();
-  const runtime = options.runtime ?? (await realRuntime(options.webSocket));
+  const runtime = options.runtime ?? (await realRuntime(options.webSocket, ca));
   const engine = new Engine(
     urls.length,
     sessionTimeout,

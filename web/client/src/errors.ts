@@ -1,10 +1,43 @@
+/** The servers' errors, followed by this package's own. */
+export type ErrorCode =
+  | "SYSTEM_ERROR"
+  | "RUNTIME_INCONSISTENCY"
+  | "MARSHALLING_ERROR"
+  | "UNIMPLEMENTED"
+  | "BAD_ARGUMENTS"
+  | "NEW_CONFIG_NO_QUORUM"
+  | "RECONFIG_IN_PROGRESS"
+  | "NO_NODE"
+  | "NO_AUTH"
+  | "BAD_VERSION"
+  | "NO_CHILDREN_FOR_EPHEMERALS"
+  | "NODE_EXISTS"
+  | "NOT_EMPTY"
+  | "SESSION_EXPIRED"
+  | "INVALID_ACL"
+  | "AUTH_FAILED"
+  | "SESSION_MOVED"
+  | "NOT_READ_ONLY"
+  | "EPHEMERAL_ON_LOCAL_SESSION"
+  | "NO_WATCHER"
+  | "RECONFIG_DISABLED"
+  | "SESSION_CLOSED_REQUIRE_SASL_AUTH"
+  | "QUOTA_EXCEEDED"
+  | "THROTTLED_OP"
+  | "OUTCOME_UNKNOWN"
+  | "UNREACHABLE"
+  | "NOT_SENT"
+  | "CLOSED"
+  | "LOST"
+  | "NOT_TEXT";
+
 /** The base class of this package's errors. */
 export class OtterkeeperError extends Error {
   override name = "OtterkeeperError";
 
   constructor(
     /** A stable name, such as `NO_NODE`. */
-    readonly code: string,
+    readonly code: ErrorCode,
     message: string,
   ) {
     super(message);
@@ -16,7 +49,7 @@ export class RequestError extends OtterkeeperError {
   override name = "RequestError";
 
   constructor(
-    code: string,
+    code: ErrorCode,
     message: string,
     readonly path: string,
     /** The position of the operation that made a transaction fail. */

@@ -2,6 +2,7 @@ export type { Client } from "./client.js";
 export { type ConnectOptions, connect } from "./connect.js";
 export {
   ConnectionError,
+  type ErrorCode,
   LostError,
   OtterkeeperError,
   OutcomeUnknownError,
@@ -18,6 +19,7 @@ export type {
   Credentials,
   Data,
   ElectOptions,
+  FollowOptions,
   Hold,
   HoldOptions,
   Job,
@@ -38,6 +40,7 @@ export type {
   Value,
   WaitOptions,
   WatchEvent,
+  Work,
   WorkOptions,
   WriteOptions,
   Znode,

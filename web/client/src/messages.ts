@@ -1,8 +1,8 @@
 // Conversions between the API's values and the engine's, which are the Rust types as serde maps
 // them.
 
-import { OtterkeeperError, OutcomeUnknownError, RequestError } from "./errors.js";
-import type { Abortable, Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
+import { type ErrorCode, OtterkeeperError, OutcomeUnknownError, RequestError } from "./errors.js";
+import type { Abortable, Acl, Data, Operation, OwnBytes, Stat, Value, ZnodeOptions } from "./types.js";
 
 export interface RawAcl {
   scheme: string;
@@ -32,7 +32,7 @@ export interface Response {
 }
 
 export interface Failure {
-  code: string;
+  code: ErrorCode;
   message: string;
   index?: number;
   path?: string;
@@ -96,7 +96,11 @@ export function toBytes(data: Data): Uint8Array {
 }
 
 export class Bytes implements Value {
-  constructor(readonly data: Uint8Array = new Uint8Array()) {}
+  readonly data: OwnBytes;
+
+  constructor(data: Uint8Array = new Uint8Array()) {
+    this.data = data as OwnBytes;
+  }
 
   get text(): string {
     try {

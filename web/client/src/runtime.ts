@@ -2,7 +2,7 @@
 
 import { integer, signalOf } from "./messages.js";
 import { socketClass } from "./node.js";
-import type { TimeoutClock } from "./types.js";
+import type { OwnBytes, TimeoutClock } from "./types.js";
 import { abortable } from "./waiting.js";
 
 export interface Socket {
@@ -28,7 +28,7 @@ export interface Runtime {
 /** What the client needs of a WebSocket. The platform's class and that of `ws` both have it. */
 export interface WebSocketLike {
   binaryType: string;
-  send(frame: Uint8Array): void;
+  send(frame: OwnBytes): void;
   close(): void;
 }
 
@@ -72,8 +72,17 @@ function steadyClock(): () => number {
   };
 }
 
-export async function realRuntime(create?: (url: string) => WebSocketLike): Promise<Runtime> {
+export async function realRuntime(
+  create?: (url: string) => WebSocketLike,
+  ca?: unknown,
+): Promise<Runtime> {
   const Platform = await socketClass();
+  if (ca !== undefined) {
+    if (create || Platform === globalThis.WebSocket)
+      throw new TypeError("ca works only in Node, and not together with webSocket");
+    // `ws` takes TLS options where the standard has the protocols.
+    create = (url) => new Platform(url, { ca } as never);
+  }
   return {
     now: steadyClock(),
     after(ms, callback) {

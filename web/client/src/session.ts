@@ -40,6 +40,8 @@ export function requirePath(path: string): void {
 export class Session {
   id = 0n;
   closed?: Error;
+  /** How often the client has lost its connection, or a request has timed out. */
+  outages = 0;
   /** The callbacks that run under a lock or another hold. */
   readonly working = new Set<Promise<unknown>>();
   #engine: Engine;
@@ -210,6 +212,7 @@ export class Session {
     const now = this.#now();
     for (const [id, call] of this.#calls) {
       if (call.deadline > now) break;
+      this.outages++;
       const within = `within ${this.requestTimeout} ms`;
       call.reject(
         this.#withdraw(id)
@@ -269,6 +272,7 @@ export class Session {
         this.#hasConnected = true;
         return this.#notify({ ...report, server: this.#server });
       case "disconnected": {
+        this.outages++;
         this.#hangUp();
         this.#stopTimer();
         const reason =

@@ -3,8 +3,11 @@
 /** A znode's data. Strings are stored as UTF-8. */
 export type Data = string | Uint8Array;
 
+/** `Uint8Array<ArrayBuffer>`, which the DOM's functions take, also before TypeScript 5.7. */
+export type OwnBytes = ReturnType<Uint8Array["slice"]>;
+
 export interface Value {
-  readonly data: Uint8Array;
+  readonly data: OwnBytes;
   /** The data, decoded as UTF-8. Reading it throws `NOT_TEXT` if that would change the value. */
   readonly text: string;
 }
@@ -41,8 +44,16 @@ export interface Acl {
 export type Credentials = { user: string; password: string } | { token: string };
 
 export interface Abortable {
-  /** Stops the wait. A write that was already sent may still be applied. */
+  /**
+   * Cancels the call, and ends the watch, cache or hold that it has started. A write that was
+   * already sent may still be applied.
+   */
   signal?: AbortSignal;
+}
+
+export interface FollowOptions extends Abortable {
+  /** Stops the wait, but has no effect once the call has resolved. */
+  waitSignal?: AbortSignal;
 }
 
 export interface ReadOptions extends Abortable {
@@ -197,7 +208,7 @@ export interface TreeCache {
   /** All znodes, by path. Reading this throws if the cache has failed, or its signal has aborted. */
   readonly znodes: ReadonlyMap<string, Znode>;
   /** Reports exactly the changes to `znodes` from now on. */
-  changes(): Subscription<TreeChange>;
+  changes(options?: Abortable): Subscription<TreeChange>;
   close(): void;
 }
 

@@ -77,6 +77,12 @@ export class Stream<T> implements Subscription<T> {
     for (const call of [...this.#cleanups.splice(0), ...this.#readers.splice(0)]) call();
   }
 
+  /** Ends in the same way as `other`, if that has ended. */
+  endIfEnded(other: Stream<never>): void {
+    if (other.#error) this.fail(other.#error.reason);
+    else if (!other.#isOpen) this.close();
+  }
+
   throwIfFailed(): void {
     if (this.#error) throw this.#error.reason;
   }

@@ -1,10 +1,10 @@
 // Follows znodes: as events of a persistent watch, or as a copy of a subtree.
 
 import { traced } from "./errors.js";
-import { Bytes, EVENTS, toError, toStat } from "./messages.js";
+import { Bytes, EVENTS, signalOf, toError, toStat } from "./messages.js";
 import type { Listener, Session } from "./session.js";
-import type { TreeCache, TreeChange, WatchEvent, Znode } from "./types.js";
-import { Stream } from "./waiting.js";
+import type { FollowOptions, TreeCache, TreeChange, WatchEvent, Znode } from "./types.js";
+import { Stream, onAbort } from "./waiting.js";
 
 /** Beyond this many unread events, an overflow replaces them. */
 const UNREAD = 100_000;
@@ -15,9 +15,11 @@ async function start<T>(
   path: string,
   spec: unknown,
   stream: Stream<T>,
+  waitSignal: AbortSignal | undefined,
   listener: Listener,
 ): Promise<void> {
   let hasStarted = false;
+  const stopWaiting = onAbort(waitSignal, (reason) => stream.fail(reason));
   try {
     await new Promise<void>((resolve) => {
       session.bind(stream);
@@ -35,6 +37,7 @@ async function start<T>(
   } catch (error) {
     stream.fail(error);
   }
+  stopWaiting();
   if (hasStarted) return;
   await traced(stream.next());
   throw session.closed;
@@ -44,12 +47,12 @@ export async function watch(
   session: Session,
   path: string,
   isRecursive: boolean,
-  signal?: AbortSignal,
+  { signal, waitSignal }: FollowOptions,
 ): Promise<Stream<WatchEvent>> {
   const stream = new Stream<WatchEvent>(signal);
   const overflow = { type: "overflow", path } as const;
   const spec = { Watch: isRecursive ? "Recursive" : "Persistent" };
-  await start(session, path, spec, stream, (update) => {
+  await start(session, path, spec, stream, waitSignal, (update) => {
     if (stream.size >= UNREAD) stream.replace(overflow);
     else if (update.type === "overflow") stream.push(overflow);
     else if (update.type === "watch") {
@@ -60,13 +63,18 @@ export async function watch(
   return stream;
 }
 
-export async function cache(session: Session, root: string, signal?: AbortSignal): Promise<TreeCache> {
+export async function cache(
+  session: Session,
+  root: string,
+  { signal, waitSignal }: FollowOptions,
+): Promise<TreeCache> {
   // It has no values, and only stands for the time during which the cache is kept up to date.
   const running = new Stream<never>(signal);
   const znodes = new Map<string, Znode>();
   const readers = new Set<Stream<TreeChange>>();
   const report = (change: TreeChange): void => readers.forEach((reader) => reader.push(change));
-  await start(session, root, "Cache", running, (update) => {
+  running.onEnd(() => readers.forEach((reader) => reader.endIfEnded(running)));
+  await start(session, root, "Cache", running, waitSignal, (update) => {
     if (update.type === "removed") {
       const { path } = update;
       report({ type: "removed", path, znode: znodes.get(path)! });
@@ -84,14 +92,11 @@ export async function cache(session: Session, root: string, signal?: AbortSignal
       running.throwIfFailed();
       return znodes;
     },
-    changes() {
-      const reader = new Stream<TreeChange>();
+    changes(options) {
+      const reader = new Stream<TreeChange>(signalOf(options));
       readers.add(reader);
       reader.onEnd(() => readers.delete(reader));
-      running.next().then(
-        () => reader.close(),
-        (error) => reader.fail(error),
-      );
+      reader.endIfEnded(running);
       return reader;
     },
     close: () => running.close(),

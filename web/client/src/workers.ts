@@ -39,13 +39,15 @@ export async function runWorkers(
 
   /** Runs the handler and gives a verdict, unless the job is cut short. Returns what it threw. */
   async function handle(job: ClaimedJob, claim: Claim): Promise<unknown> {
+    const { outages } = session;
     try {
       await handler(job);
       if (!claim.verdict && !job.signal.aborted) void job.finish();
     } catch (error) {
       // The error may only be the abort's echo.
       if (job.signal.aborted) return undefined;
-      if (!claim.verdict && throttled.mayRetry(job.name, error)) void job.giveBack();
+      const isExcused = (): boolean => session.outages > outages || throttled.mayRetry(job.name, error);
+      if (!claim.verdict && isExcused()) void job.giveBack();
       else await onError(error, job);
       if (!claim.verdict) void job.setAside();
       return error;

@@ -199,6 +199,7 @@ pub fn create(path: String, data: &str, mode: CreateMode) -> Op {
 pub fn typed(request: &Request) -> String {
     match request {
         Request::Write(op) => typed_op(op),
+        Request::Multi(ops) if let Some(op) = guarded(ops) => typed_op(op),
         Request::Multi(ops) => format!("multi ({})", ops.len()),
         Request::Read(read) | Request::Latest(read) => {
             let command = match read.kind {
@@ -397,6 +398,11 @@ pub fn show(data: Option<&[u8]>) -> String {
 pub fn result_of(reply: &Reply) -> Result<&Response, Error> {
     match failed_op(reply) {
         Some((_, error)) => Err(error),
+        None if let Ok(Response::Multi(results)) = &reply.result
+            && let [Ok(Response::Checked), Ok(created @ Response::Created { .. })] = &results[..] =>
+        {
+            Ok(created)
+        }
         None => reply.result.as_ref().map_err(|error| *error),
     }
 }
@@ -482,9 +488,18 @@ pub(crate) fn path_of(request: &Request) -> Option<String> {
     }
 }
 
+/// The create of a lock's contender, which is shown without the condition before it.
+const fn guarded(ops: &[Op]) -> Option<&Op> {
+    match ops {
+        [Op::Require { .. }, create @ Op::Create { .. }] => Some(create),
+        _ => None,
+    }
+}
+
 fn typed_change(change: &Change) -> String {
     match change {
         Change::One(op) => typed_op(op),
+        Change::All(ops) if let Some(op) = guarded(ops) => typed_op(op),
         Change::All(ops) => format!("multi {}", ops.len()),
     }
 }
@@ -546,6 +561,7 @@ pub(crate) fn command_label(command: &LogCommand) -> String {
         LogCommand::Mirror { request, .. } => format!("mirror {}", request.changes.len()),
         LogCommand::Write { request, .. } => match request {
             WriteRequest::Op(op) => typed_op(op),
+            WriteRequest::Multi(ops) if let Some(op) = guarded(ops) => typed_op(op),
             WriteRequest::Multi(ops) => format!("multi {}", ops.len()),
             WriteRequest::Close => "close session".to_owned(),
             WriteRequest::Reconfig(_) => "members".to_owned(),

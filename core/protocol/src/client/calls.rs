@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::persistent::kind_of;
 use super::slow_replies::EARLY_PING;
 use super::window::Window;
-use super::{Client, Event, Outcome, Output, Pending, Purpose, Waiting};
+use super::{Client, Event, Outcome, Output, Pending, Purpose, Waiting, overtaken};
 use crate::base::time::Time;
 use crate::request::{Change, Error, Once, Read, Reply, ReplyCache, Request, Response, WatchMode};
 
@@ -71,6 +71,7 @@ impl Client {
                 number: None,
                 was_sent: false,
                 is_retried: is_for_recipe,
+                is_overtaken: false,
             };
             if is_for_recipe && call.request == Request::Ping {
                 return self.pause(now, call);
@@ -108,6 +109,9 @@ impl Client {
                 self.answer_unsent(next.id, Err(Error::Unimplemented), out);
                 continue;
             }
+            if next.request == Request::Close {
+                self.end_lease(now, out);
+            }
             let purpose = Purpose::Call(next.id);
             self.persistent.sent(&next.request, next.is_retried);
             match next.number {
@@ -115,7 +119,7 @@ impl Client {
                 number => self.send_as(now, next.request, number, true, purpose, out),
             }
             if let Some(sent) = self.pending.back_mut() {
-                sent.is_retried = next.is_retried;
+                (sent.is_retried, sent.is_overtaken) = (next.is_retried, next.is_overtaken);
             }
         }
     }
@@ -189,6 +193,7 @@ impl Client {
             number,
             again,
             is_retried: false,
+            is_overtaken: false,
             sent: now,
         });
         let request = match number {
@@ -224,16 +229,13 @@ impl Client {
         }
         self.last_zxid = self.last_zxid.max(reply.zxid);
         self.is_sure(now, pending.sent, out);
-        if pending.purpose == Purpose::RearmPersistent {
-            self.rearming = self.rearming.saturating_sub(1);
-        }
+        self.is_restoring &= pending.purpose != Purpose::RearmPersistent;
         // A server stops sending events when the session ends or moves.
         let is_detached = matches!(
             reply.result,
             Err(Error::SessionExpired | Error::SessionMoved)
         );
-        if self.rearming == 0 && !is_detached {
-            self.in_parts = false;
+        if !self.is_restoring && !is_detached {
             self.reported_zxid = self.reported_zxid.max(reply.zxid);
         }
         match pending.purpose {
@@ -246,6 +248,10 @@ impl Client {
                 if let Some(event) = self.watches.rearmed(key, &reply) {
                     self.tell(Event::Watch(event), out);
                 }
+            }
+            Purpose::Call(id) if pending.is_overtaken => {
+                let outcome = Outcome::Unknown;
+                self.tell(Event::Done { id, outcome }, out);
             }
             Purpose::Call(id) if pending.is_repeated_after(&reply) => {
                 self.postpone(now, id, pending)
@@ -331,6 +337,7 @@ impl Client {
     /// Queues the open requests of a broken connection before all newer calls, so that the next
     /// connection repeats them.
     pub(super) fn put_back_pending(&mut self, out: &mut Vec<Output>) {
+        overtaken::mark(&mut self.pending);
         let mut again = VecDeque::new();
         for pending in self.take_pending() {
             let Purpose::Call(id) = pending.purpose else {
@@ -348,6 +355,7 @@ impl Client {
                     number: pending.number,
                     was_sent: true,
                     is_retried: pending.is_retried,
+                    is_overtaken: pending.is_overtaken,
                 });
             }
         }

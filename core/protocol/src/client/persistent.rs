@@ -12,12 +12,13 @@ use crate::request::{
     EventKind, Request, SetWatches, WatchEvent, WatchKind, WatchMode, covering_paths,
 };
 
-/// Approximate limit of the bytes in one request that restores watches. ZooKeeper's clients use the
-/// same one.
-const PART_BYTES: usize = 128 << 10;
+/// The limits of the request that restores watches. Servers refuse more than 16,000, and hang up on
+/// a message of four times their `request-bytes`.
+const RESTORED_WATCHES: usize = 16_000;
+const RESTORED_BYTES: usize = 512 << 10;
 /// Bytes of a path in a request besides its characters.
 const PATH_BYTES: usize = 8;
-const MODES: [WatchMode; 2] = [WatchMode::Persistent, WatchMode::Recursive];
+const MODES: [WatchMode; 2] = [WatchMode::Recursive, WatchMode::Persistent];
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Watch {
@@ -37,8 +38,8 @@ pub(super) struct PersistentWatches {
     last: Index,
     /// All events with that zxid that were reported.
     reported: Vec<(EventKind, String)>,
-    /// The reported events that the server will replay, because the watches are being restored.
-    repeats: Vec<(EventKind, String)>,
+    /// How many of those the server has replayed on this connection, or has passed over.
+    replayed: usize,
 }
 
 impl PersistentWatches {
@@ -140,36 +141,34 @@ impl PersistentWatches {
         requests
     }
 
-    /// The requests that restore the watches on a new connection, and replay the events after
-    /// `since`. Interrupted watches have missed earlier ones, so they become due instead.
-    pub(super) fn restore(&mut self, since: Index) -> Vec<SetWatches> {
-        self.repeats.clone_from(&self.reported);
+    /// The request that restores the watches on a new connection, and replays the events after
+    /// `since`. A second request would replay them out of order, so the watches that do not fit are
+    /// interrupted. Interrupted watches become due instead.
+    pub(super) fn restore(&mut self, since: Index) -> Option<SetWatches> {
+        self.replayed = 0;
         self.due.clear();
-        let mut parts: Vec<SetWatches> = Vec::new();
-        let mut bytes = PART_BYTES;
+        let mut had = SetWatches {
+            zxid: since,
+            ..SetWatches::default()
+        };
+        let (mut count, mut bytes) = (0, 0);
         for mode in MODES {
-            for (path, watch) in self.by_mode[mode as usize].iter() {
+            for (path, watch) in self.by_mode[mode as usize].iter_mut() {
+                let length = path.len() + PATH_BYTES;
+                watch.is_interrupted |=
+                    count == RESTORED_WATCHES || bytes + length > RESTORED_BYTES;
                 if watch.is_interrupted {
                     self.due.push((path.clone(), mode));
                     continue;
                 }
-                bytes += path.len() + PATH_BYTES;
-                if bytes > PART_BYTES {
-                    bytes = path.len() + PATH_BYTES;
-                    parts.push(SetWatches {
-                        zxid: since,
-                        ..SetWatches::default()
-                    });
-                }
-                if let Some(part) = parts.last_mut() {
-                    match mode {
-                        WatchMode::Persistent => part.persistent.push(path.clone()),
-                        WatchMode::Recursive => part.recursive.push(path.clone()),
-                    }
+                (count, bytes) = (count + 1, bytes + length);
+                match mode {
+                    WatchMode::Persistent => had.persistent.push(path.clone()),
+                    WatchMode::Recursive => had.recursive.push(path.clone()),
                 }
             }
         }
-        parts
+        (count > 0).then_some(had)
     }
 
     fn matching(&self, event: &WatchEvent) -> impl Iterator<Item = &Watch> {
@@ -197,14 +196,17 @@ impl PersistentWatches {
         if self.last != event.zxid {
             self.last = event.zxid;
             self.reported.clear();
-            self.repeats.clear();
+            self.replayed = 0;
         }
         let what = (event.kind, event.path.clone());
-        if is_restoring && let Some(at) = self.repeats.iter().position(|repeat| *repeat == what) {
-            self.repeats.swap_remove(at);
+        // The replay has the same order, without the events of watches that have ended since.
+        let expected = &self.reported[self.replayed..];
+        if is_restoring && let Some(at) = expected.iter().position(|event| *event == what) {
+            self.replayed += at + 1;
             return false;
         }
         self.reported.push(what);
+        self.replayed = self.reported.len();
         true
     }
 }

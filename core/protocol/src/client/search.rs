@@ -15,11 +15,7 @@ const REARM_PAUSE: Span = Span::from_ms(1_000);
 
 impl Client {
     pub(super) fn wake(&mut self, now: Time, out: &mut Vec<Output>) {
-        if self.doubts() <= now {
-            self.is_unsure = true;
-            let session = self.session;
-            self.tell(Event::Suspended { session }, out);
-        }
+        self.suspend_if_due(now, out);
         match self.state {
             State::Away(at) if at <= now => self.connect(now, out),
             State::Connecting | State::Attached if self.gives_up() <= now => {
@@ -130,7 +126,7 @@ impl Client {
     }
 
     pub(super) fn lost(&mut self, now: Time, reason: Option<CloseReason>, out: &mut Vec<Output>) {
-        (self.rearming, self.in_parts) = (0, false);
+        self.is_restoring = false;
         self.put_back_pending(out);
         self.data_loss.note_refusal(self.server, reason);
         let doublings = self.attempts.min(16);
@@ -185,10 +181,8 @@ impl Client {
                 for proof in self.proofs.clone() {
                     self.send(now, proof, Purpose::Proof, out);
                 }
-                let persistent = self.persistent.restore(self.reported_zxid);
-                self.rearming = persistent.len();
-                self.in_parts = 1 < self.rearming;
-                for had in persistent {
+                if let Some(had) = self.persistent.restore(self.reported_zxid) {
+                    self.is_restoring = true;
                     self.send(now, Request::SetWatches(had), Purpose::RearmPersistent, out);
                 }
                 let keys = self.watches.rearm_all();
@@ -211,7 +205,9 @@ impl Client {
         } else {
             Span(self.timeout.0 / 3 * 2)
         };
-        self.sure_until = self.sure_until.max(sent + trusted);
+        if !self.is_closing {
+            self.sure_until = self.sure_until.max(sent + trusted);
+        }
         self.pinged = self.pinged.max(sent);
         // If the reply took so long that its proof has already expired, it must not resume a lock,
         // even briefly.
@@ -219,6 +215,20 @@ impl Client {
         if !is_stale && core::mem::take(&mut self.is_unsure) {
             let session = self.session;
             self.tell(Event::Resumed { session }, out);
+        }
+    }
+
+    /// Tells the holders to stop, before a `Close` releases what they hold.
+    pub(super) fn end_lease(&mut self, now: Time, out: &mut Vec<Output>) {
+        (self.is_closing, self.sure_until) = (true, self.sure_until.min(now));
+        self.suspend_if_due(now, out);
+    }
+
+    fn suspend_if_due(&mut self, now: Time, out: &mut Vec<Output>) {
+        if self.doubts() <= now {
+            self.is_unsure = true;
+            let session = self.session;
+            self.tell(Event::Suspended { session }, out);
         }
     }
 
@@ -242,7 +252,7 @@ impl Client {
     fn forget_session(&mut self) -> SessionId {
         self.password = [0; 16];
         self.timeout = Span(0);
-        self.is_unsure = false;
+        (self.is_unsure, self.is_closing) = (false, false);
         self.is_read_only = false;
         self.watches = Watches::default();
         self.window.cache = ReplyCache::SMALL;

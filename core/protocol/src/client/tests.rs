@@ -482,37 +482,76 @@ fn persistent_watches_are_registered_again_in_one_request() {
 }
 
 #[test]
-fn many_persistent_watches_are_registered_again_in_parts() {
+fn watches_beyond_one_request_report_an_overflow_instead_of_a_second_replay() {
     let mut bench = Bench::attached();
-    let long = "x".repeat(1_000);
-    for number in 0..200 {
-        watching(&mut bench, &format!("/{number:03}{long}"), 20);
+    let path = |number: usize| format!("/{number:03}{}", "x".repeat(1_012));
+    for number in 0..513 {
+        watching(&mut bench, &path(number), 20);
     }
-    let again = |bench: &mut Bench| {
+    bench.reconnect();
+    bench.attach(SessionId(5));
+    let sent = bench.sent();
+    let [(first, Request::SetWatches(had)), (second, last)] = &sent[..] else {
+        panic!("{} requests", sent.len());
+    };
+    assert_eq!((had.zxid, had.recursive.len()), (Index(20), 512));
+    assert!(matches!(last, Request::AddWatch { since: None, .. }));
+    bench.out.clear();
+    bench.answer(*first, 41, Ok(Response::WatchesSet { complete: true }));
+    bench.answer(*second, 41, Ok(Response::Watching { complete: true }));
+    assert_eq!(bench.events(), [Event::Missed { path: path(512) }]);
+}
+
+#[test]
+fn a_large_transaction_is_resumed_wherever_the_connection_breaks() {
+    let mut bench = Bench::attached();
+    watching(&mut bench, "/a", 20);
+    let events = Vec::from_iter((0..30_000).map(|n| created(&format!("/a/{}", n % 20_000), 25)));
+    let mut all = Vec::new();
+    for end in [15_000, 10_000, 29_000, 30_000] {
+        all.extend(heard(&mut bench, &events[..end]));
         bench.reconnect();
         bench.attach(SessionId(5));
-        let again = rearmed(bench);
         bench.out.clear();
-        again
-    };
-    let parts = again(&mut bench);
-    assert_eq!(parts.len(), 2);
-    let paths = parts.iter().map(|(_, had)| had.recursive.len());
-    assert_eq!(paths.sum::<usize>(), 200);
-    // The server has sent the missed events of the first part, and none of the second.
-    let events = [created(&format!("/000{long}/a"), 40)];
-    assert_eq!(heard(&mut bench, &events), events);
-    bench.answer(parts[0].0, 41, Ok(Response::WatchesSet { complete: true }));
-    let parts = again(&mut bench);
-    assert!(
-        parts.iter().all(|(_, had)| had.zxid == Index(20)),
-        "nothing is left out"
-    );
-    for (tag, _) in &parts {
-        bench.answer(*tag, 41, Ok(Response::WatchesSet { complete: true }));
     }
-    let parts = again(&mut bench);
-    assert!(parts.iter().all(|(_, had)| had.zxid == Index(41)));
+    assert!(all == events);
+}
+
+#[test]
+fn a_resent_read_never_sees_a_later_write() {
+    let get = |path| read(ReadKind::Data, path, false);
+    for (request, is_changed) in [
+        (get("/a"), true),
+        (read(ReadKind::Children, "/", true), true),
+        (get("/b"), false),
+        (get("/a/b"), false),
+    ] {
+        let mut bench = Bench::attached();
+        bench.call(1, request.clone());
+        bench.call(2, delete());
+        bench.call(3, request.clone());
+        bench.reconnect();
+        bench.attach(SessionId(5));
+        for (tag, _) in bench.sent() {
+            bench.answer(tag, 11, Err(Error::NoNode));
+        }
+        let unknown = Vec::from_iter(bench.outcomes().iter().map(|outcome| *outcome == Outcome::Unknown));
+        assert_eq!(unknown, [is_changed, false, false], "{request:?}");
+    }
+}
+
+#[test]
+fn the_lease_ends_before_a_close_is_sent() {
+    let mut bench = Bench::attached();
+    bench.call(1, Request::Ping);
+    let (ping, _) = bench.sent()[0];
+    bench.call(2, Request::Close);
+    let session = SessionId(5);
+    assert_eq!(bench.out[0], Output::Event(Event::Suspended { session }));
+    assert_eq!(bench.sent().len(), 1);
+    bench.answer(ping, 11, Ok(Response::Pong));
+    assert!(bench.client.certain_until() <= bench.now);
+    assert!(!bench.events().contains(&Event::Resumed { session }));
 }
 
 #[test]
@@ -545,7 +584,9 @@ fn a_request_that_cannot_be_repeated_is_unknown_at_once() {
     bench.call(2, Request::Close);
     let (link, reason) = (bench.client.link, None);
     bench.input(Input::Ended { link, reason });
+    let session = SessionId(5);
     let expected = vec![
+        Event::Suspended { session },
         done(2, Outcome::Unknown),
         Event::Disconnected { reason: None },
     ];
@@ -652,6 +693,7 @@ fn a_closed_session_ends_the_client() {
     let (zxid, result) = (Index(11), Ok(Response::Closed));
     let session = SessionId(5);
     let expected = vec![
+        Event::Suspended { session },
         done(1, Outcome::Answered(Reply { zxid, result })),
         done(2, Outcome::Unknown),
         Event::Closed { session },

@@ -55,6 +55,7 @@ impl Client {
             number: None,
             was_sent: refused.again,
             is_retried: true,
+            is_overtaken: false,
         };
         self.pause(now, call);
     }

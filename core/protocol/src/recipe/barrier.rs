@@ -25,7 +25,12 @@ use super::requests::{Answer, answer, create, delete, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
+use crate::request::{
+    CreateMode, Error, EventKind, List, Listed, ReadKind, Request, Response, WatchEvent,
+};
+
+/// How many parties one that leaves looks at.
+const LISTED_PARTIES: u32 = 4;
 
 /// An event from a [`Barrier`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -280,8 +285,16 @@ impl DoubleBarrier {
         self.state = State::Unreadying { inside };
     }
 
+    /// Lists `ready` to count the parties, or else the first parties. A full list for each party
+    /// would grow with the square of their number.
     fn list(&mut self, next: State, out: &mut Out<DoubleBarrierEvent>) {
-        out.ask(read(ReadKind::Children, self.path.clone(), false));
+        let prefix = if next == State::Counting { "ready" } else { "" };
+        out.ask(Request::List(List {
+            path: self.path.clone(),
+            prefix: prefix.into(),
+            limit: LISTED_PARTIES,
+            ..List::default()
+        }));
         self.state = next;
     }
 
@@ -301,11 +314,17 @@ impl DoubleBarrier {
     }
 
     /// The next step to leave, given the parties that are still inside. The party with the lowest
-    /// name leaves last and watches the highest; all others leave at once and watch the lowest. So
-    /// each departure wakes few parties.
-    fn still_inside(&mut self, names: &[String], out: &mut Out<DoubleBarrierEvent>) {
-        let mut names: Vec<&String> = names.iter().filter(|name| *name != "ready").collect();
-        names.sort();
+    /// name leaves last and watches another; all others leave at once and watch the lowest. So each
+    /// departure wakes few parties.
+    fn still_inside(
+        &mut self,
+        first: &[Listed],
+        has_more: bool,
+        out: &mut Out<DoubleBarrierEvent>,
+    ) {
+        let names = first.iter().map(|znode| &znode.name);
+        let names = Vec::from_iter(names.filter(|name| *name != "ready"));
+        let may_be_unlisted = has_more && names.last().is_some_and(|last| **last < self.name);
         match (names.first(), names.last()) {
             (Some(lowest), Some(highest)) if **lowest == self.name => {
                 if names.len() == 1 {
@@ -314,7 +333,7 @@ impl DoubleBarrier {
                     self.watch((*highest).clone(), out);
                 }
             }
-            (Some(lowest), _) if names.contains(&&self.name) => {
+            (Some(lowest), _) if may_be_unlisted || names.contains(&&self.name) => {
                 self.delete(Some((*lowest).clone()), out);
             }
             (Some(lowest), _) => self.watch((*lowest).clone(), out),
@@ -393,12 +412,12 @@ impl Steps for DoubleBarrier {
                 self.state = State::Ensuring(Ensure::new(&self.path));
             }
             (State::Examining, Answer::No(Error::NoNode)) => self.create(out),
-            (State::Counting, Answer::Yes(Response::Children { names, .. })) => {
+            (State::Counting, Answer::Yes(Response::Page { znodes, stat, .. })) => {
                 if matches!(self.ready, Ready::Created(_))
-                    || names.iter().any(|name| name == "ready")
+                    || znodes.iter().any(|znode| znode.name == "ready")
                 {
                     self.end(State::Inside, DoubleBarrierEvent::Entered, out);
-                } else if self.parties <= names.len() {
+                } else if self.parties <= stat.num_children as usize {
                     self.make_ready(out);
                 } else if self.ready == Ready::Deleted {
                     self.look(out);
@@ -433,8 +452,8 @@ impl Steps for DoubleBarrier {
                 self.list(State::Listing, out);
             }
             (State::Unreadying { inside }, Answer::Unknown) => self.unready(inside, out),
-            (State::Listing, Answer::Yes(Response::Children { names, .. })) => {
-                self.still_inside(names, out);
+            (State::Listing, Answer::Yes(Response::Page { znodes, more, .. })) => {
+                self.still_inside(znodes, *more, out);
             }
             (State::Watching(name), Answer::Yes(_)) => self.state = State::Lingering(name),
             (State::Leaving(then), Answer::Yes(_) | Answer::No(Error::NoNode)) => match then {
@@ -481,10 +500,8 @@ impl Steps for DoubleBarrier {
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec;
-
     use super::*;
-    use crate::request::{Reply, Request, Stat};
+    use crate::request::{Reply, Stat};
 
     /// A party of two, and the path of each of its requests, in order.
     struct Party {
@@ -517,6 +534,7 @@ mod tests {
             self.asked
                 .extend(out.requests.into_iter().map(|request| match request {
                     Request::Read(read) => read.path,
+                    Request::List(list) => list.path,
                     Request::Write(op) => op.path().into(),
                     other => panic!("{other:?}"),
                 }));
@@ -530,8 +548,16 @@ mod tests {
 
         /// Answers that this party is alone.
         fn is_alone(&mut self) {
-            let (names, stat) = (vec![self.barrier.name.clone()], Stat::default());
-            self.answer(Ok(Response::Children { names, stat }));
+            self.counts(1);
+        }
+
+        fn counts(&mut self, num_children: i32) {
+            let (znodes, more) = (Vec::new(), false);
+            let stat = Stat {
+                num_children,
+                ..Stat::default()
+            };
+            self.answer(Ok(Response::Page { znodes, more, stat }));
         }
 
         fn sees_ready(&mut self, kind: EventKind) {
@@ -561,9 +587,8 @@ mod tests {
         // The watch reports a creation at zxid 2.
         for (czxid, is_second) in [(Index(2), false), (Index(4), true)] {
             let mut party = Party::that_counts();
-            let names = vec![party.barrier.name.clone(), "kazoo".into()];
             let (path, mut stat) = (party.barrier.ready_path(), Stat::default());
-            party.answer(Ok(Response::Children { names, stat }));
+            party.counts(2);
             party.sees_ready(EventKind::NodeCreated);
             stat.czxid = czxid;
             let stat = Some(stat);

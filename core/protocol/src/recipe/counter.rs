@@ -178,6 +178,10 @@ impl Recipe for Counter {
         self.turn.watched_paths()
     }
 
+    fn contender(&self) -> Option<(String, bool)> {
+        self.turn.contender()
+    }
+
     fn identify(&mut self, unique: u128) {
         self.turn = Lock::turn(&self.path, unique);
     }

@@ -21,6 +21,7 @@ mod retry;
 mod tests;
 mod workers;
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -115,6 +116,9 @@ pub struct Dispatcher {
     workers: Workers,
     /// The paths of receipts that may have outlived their claims. The last one is deleted next.
     leftovers: Vec<String>,
+    /// The entries that have children. They could be neither finished nor set aside, so they are
+    /// left alone until a child is deleted.
+    skipped: BTreeSet<String>,
     /// Whether a claim has exceeded a quota, so that each further claim waits for another to end.
     is_over_quota: bool,
     /// How many claims have ended and freed quota that no new claim has tried to use yet.
@@ -146,6 +150,7 @@ impl Dispatcher {
             listing: None,
             workers: Workers::default(),
             leftovers: Vec::new(),
+            skipped: BTreeSet::new(),
             is_over_quota: false,
             freed: 0,
             singles: 0,
@@ -342,6 +347,7 @@ impl Dispatcher {
     /// Discards everything that depends on having seen each event.
     fn start_over(&mut self) {
         (self.is_watching, self.listing) = (false, None);
+        self.skipped.clear();
         for id in self.workers.select(|worker| worker.is_verified) {
             self.doubt(id);
         }
@@ -399,6 +405,11 @@ impl Steps for Dispatcher {
         }
         if exists {
             return;
+        }
+        if parent == self.entries {
+            self.skipped.remove(name);
+        } else if path::parent(parent) == self.entries {
+            self.skipped.remove(path::name(parent));
         }
         if parent == self.taken && !is_receipt(name) {
             self.freed = self.freed.saturating_add(1);

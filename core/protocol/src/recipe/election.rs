@@ -93,6 +93,10 @@ impl Recipe for Election {
         translated(out, |out| self.lock.handle(event, out));
     }
 
+    fn contender(&self) -> Option<(String, bool)> {
+        self.lock.contender()
+    }
+
     fn held_znode(&self) -> Option<String> {
         self.lock.held_znode()
     }

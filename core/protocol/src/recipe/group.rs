@@ -181,7 +181,7 @@ impl Recipe for Member {
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
-        Some([self.path.clone()].into())
+        Some(Vec::new())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<MemberEvent>) {

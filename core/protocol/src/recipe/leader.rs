@@ -4,8 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
+use super::contender::contenders;
 use super::group::GroupMember;
-use super::lock::first_contender;
 use super::requests::{Answer, answer, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::SessionId;
@@ -113,7 +113,7 @@ impl Steps for LeaderWatcher {
         match (mem::replace(&mut self.state, State::Idle), answer(outcome)) {
             (_, Answer::Not) => self.state = State::Stopped,
             (State::Listing, Answer::Yes(Response::Children { names, .. })) => {
-                let Some(name) = first_contender(names) else {
+                let Some(&name) = contenders(names).first() else {
                     return self.report(None, out);
                 };
                 out.ask(read(ReadKind::Data, join(&self.path, name), self.follows));

@@ -3,7 +3,7 @@
 //! Each contender creates an ephemeral sequential znode under the lock's path. Its name consists of
 //! 32 hexadecimal digits, `__lock__` or `__rlock__`, and the sequence number. The contender with
 //! the lowest number holds the lock, and each of the others watches the nearest predecessor that
-//! blocks it.
+//! blocks it. The contenders of one client share their list and their watches.
 //!
 //! A lock with a [limit](Lock::limit) is a semaphore. Its contenders have `__limit` and that number
 //! before `__lock__`, so other libraries see ordinary contenders. One holds the lock while fewer
@@ -15,32 +15,24 @@
 //! tokens, so a resource can protect itself by rejecting any token lower than the highest it has
 //! seen (see [`Fence`](super::fence::Fence)).
 
-use alloc::collections::{BTreeSet, BinaryHeap};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::cmp::Reverse;
-use core::{iter, mem};
+use core::mem;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::contender::{LIMIT, READER, TURN, WRITER};
+#[doc(hidden)]
+pub use super::contender::{contenders, holds};
 use super::ensure::{Ensure, Ensured};
 use super::requests::{Answer, answer, create, delete, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
+use crate::request::{CreateMode, Error, ReadKind, Response};
 
-/// The marker in the names of other libraries' contenders: Go's `zk` and Curator name their znodes
-/// `_c_ID-lock-NUMBER`. Go's waits for lower numbers of all kinds. Curator's waits only for its own
-/// kind, whatever name another contender has, so it does not wait for this one.
-const FOREIGN: &str = "-lock-";
-/// What precedes the limit in the name of a semaphore's contender.
-const LIMIT: &str = "__limit";
-/// The name marker of clients that wait for their turn at a counter. They ignore a lock on the same
-/// path.
-const TURN: &str = "__turn__";
 /// The highest limit. A contender that waits watches as many znodes as its limit.
 pub const MOST_HOLDERS: u32 = 1_000;
 
@@ -63,16 +55,8 @@ impl Kind {
     /// The part of the znode's name between the random digits and the sequence number.
     const fn mark(self) -> &'static str {
         match self {
-            Self::Exclusive | Self::Write => "__lock__",
-            Self::Read => "__rlock__",
-        }
-    }
-
-    /// The name markers of the contenders that block this kind if their sequence number is lower.
-    const fn yields_to(self) -> &'static [&'static str] {
-        match self {
-            Self::Exclusive | Self::Write => &["__lock__", FOREIGN, "__rlock__"],
-            Self::Read => &["__lock__", FOREIGN],
+            Self::Exclusive | Self::Write => WRITER,
+            Self::Read => READER,
         }
     }
 }
@@ -117,11 +101,9 @@ enum State {
     Searching,
     /// These znodes have the contender's name, and the owner of the first is being read.
     Examining(Vec<String>),
-    /// The contenders are being listed to find the nearest lower number.
-    Listing(OwnZnode),
-    /// The contenders at these paths block this one. The last of them is being read, to set a
-    /// watch.
-    Looking(OwnZnode, Vec<String>),
+    /// The contenders are being listed. Has whether this one then wanted to wait.
+    Listing(OwnZnode, bool),
+    /// The router watches the contenders that block this one.
     Waiting(OwnZnode),
     Held(OwnZnode),
     Deleting(String),
@@ -138,10 +120,6 @@ pub struct Lock {
     unique: u128,
     limit: u32,
     is_turn: bool,
-    /// The paths of the blocking contenders that it watches.
-    watched: BTreeSet<String>,
-    /// Whether one of those has changed since the last list.
-    is_stale: bool,
     session: SessionId,
     wanted: bool,
     /// Whether the contender queues up behind others.
@@ -163,8 +141,6 @@ impl Lock {
             unique,
             limit: 1,
             is_turn: false,
-            watched: BTreeSet::new(),
-            is_stale: false,
             session: SessionId(0),
             wanted: false,
             waits: true,
@@ -261,7 +237,7 @@ impl Lock {
     pub fn try_acquire(&mut self, out: &mut Out<LockEvent>) {
         self.acquire(out);
         self.waits = false;
-        if matches!(self.state, State::Looking(..) | State::Waiting(..)) {
+        if matches!(self.state, State::Waiting(..)) {
             self.release(out);
         }
     }
@@ -280,7 +256,6 @@ impl Lock {
 
     fn create(&mut self, out: &mut Out<LockEvent>) {
         self.state = State::Creating;
-        self.watched.clear();
         let path = join(&self.path, &self.prefix());
         out.ask(create(
             path,
@@ -322,9 +297,8 @@ impl Lock {
     /// Continues when the contender's znode exists.
     fn list(&mut self, place: OwnZnode, out: &mut Out<LockEvent>) {
         if self.wanted {
-            // Without a watch, because later contenders do not matter.
             out.ask(read(ReadKind::Children, self.path.clone(), false));
-            (self.state, self.is_stale) = (State::Listing(place), false);
+            self.state = State::Listing(place, self.waits);
         } else {
             self.delete(place.name, out);
         }
@@ -336,45 +310,27 @@ impl Lock {
         out.emit(event);
     }
 
-    /// Acquires the lock, or watches the contenders that block it.
     fn listed(&mut self, place: OwnZnode, names: &[String], out: &mut Out<LockEvent>) {
         if !self.wanted {
-            return self.delete(place.name, out);
-        }
-        let own = number(&place.name, &[self.mark()]);
-        let (Some(own), true) = (own, names.contains(&place.name)) else {
+            self.delete(place.name, out);
+        } else if !names.contains(&place.name) {
             // Another client has deleted the znode.
-            return self.create(out);
-        };
-        let marks = if self.is_turn {
-            &[TURN]
-        } else {
-            self.kind.yields_to()
-        };
-        let blockers = blockers(names, own, marks, self.limit);
-        if blockers.is_empty() {
+            self.create(out);
+        } else if holds(names, &place.name) {
             out.emit(LockEvent::Acquired { token: place.token });
             self.state = State::Held(place);
-        } else if self.waits {
-            let paths = blockers.into_iter().map(|name| join(&self.path, name));
-            let unwatched = paths.filter(|path| !self.watched.contains(path)).collect();
-            self.look(place, unwatched, out);
         } else {
-            self.wanted = false;
-            self.delete(place.name, out);
+            // Only a driver without a router passes on the server's own list.
+            self.end(LockEvent::Failed(Error::Unimplemented), out);
         }
     }
 
-    /// Watches the last of these contenders, or waits if none is left.
-    fn look(&mut self, place: OwnZnode, paths: Vec<String>, out: &mut Out<LockEvent>) {
-        if self.is_stale || !self.wanted {
-            self.list(place, out);
-        } else if let Some(path) = paths.last() {
-            // Unlike `Exists`, this leaves no watch if the predecessor is already gone.
-            out.ask(read(ReadKind::Data, path.clone(), true));
-            self.state = State::Looking(place, paths);
-        } else {
+    fn blocked(&mut self, place: OwnZnode, has_waited: bool, out: &mut Out<LockEvent>) {
+        self.wanted &= self.waits;
+        if self.wanted && has_waited {
             self.state = State::Waiting(place);
+        } else {
+            self.list(place, out);
         }
     }
 }
@@ -394,11 +350,18 @@ impl Recipe for Lock {
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
-        Some([self.path.clone()].into())
+        Some(Vec::new())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<LockEvent>) {
         self.dispatch(event, out);
+    }
+
+    fn contender(&self) -> Option<(String, bool)> {
+        match &self.state {
+            State::Listing(place, waits) => Some((join(&self.path, &place.name), *waits)),
+            _ => None,
+        }
     }
 
     fn held_znode(&self) -> Option<String> {
@@ -450,7 +413,7 @@ impl Steps for Lock {
                 let ours = names.iter().filter(ours).cloned().collect();
                 self.examine(ours, out);
             }
-            (State::Searching | State::Listing(_), Answer::No(Error::NoNode)) => {
+            (State::Searching | State::Listing(..), Answer::No(Error::NoNode)) => {
                 self.without_place(out);
             }
             (State::Examining(mut names), Answer::Yes(Response::Stat(stat))) => {
@@ -466,17 +429,13 @@ impl Steps for Lock {
                 names.swap_remove(0);
                 self.examine(names, out);
             }
-            (State::Listing(place), Answer::Yes(Response::Children { names, .. })) => {
+            (State::Listing(place, _), Answer::Yes(Response::Children { names, .. })) => {
                 self.listed(place, names, out);
             }
-            (State::Looking(place, mut paths), Answer::Yes(_)) => {
-                self.watched.extend(paths.pop());
-                self.look(place, paths, out);
+            (State::Listing(place, waits), Answer::Yes(Response::Watching { .. })) => {
+                self.blocked(place, waits, out);
             }
-            (State::Looking(place, _), Answer::No(Error::NoNode) | Answer::Unknown) => {
-                self.list(place, out);
-            }
-            (State::Listing(place), Answer::Unknown) => self.list(place, out),
+            (State::Listing(place, _), Answer::Unknown) => self.list(place, out),
             (State::Deleting(_), Answer::Yes(_) | Answer::No(Error::NoNode)) => {
                 self.without_place(out);
             }
@@ -490,13 +449,11 @@ impl Steps for Lock {
         }
     }
 
-    fn fired(&mut self, event: &WatchEvent, out: &mut Out<LockEvent>) {
-        if event.kind != EventKind::NodeChildrenChanged && self.watched.remove(&event.path) {
-            // The reply to a listing in flight will already include this change.
-            self.is_stale = !matches!(self.state, State::Listing(_));
-            if let State::Waiting(place) = &self.state {
-                self.list(place.clone(), out);
-            }
+    fn overflowed(&mut self, path: &str, out: &mut Out<LockEvent>) {
+        if let State::Waiting(place) = &self.state
+            && path == join(&self.path, &place.name)
+        {
+            self.list(place.clone(), out);
         }
     }
 
@@ -525,82 +482,6 @@ impl Steps for Lock {
             self.end(LockEvent::Lost, out);
         }
     }
-}
-
-/// The smallest set of nearest predecessors that blocks the contender with the sequence number
-/// `own`, nearest first. It cannot get the lock until one of them has left.
-fn blockers<'a>(names: &'a [String], own: i32, marks: &[&str], mut limit: u32) -> Vec<&'a String> {
-    let before = names.iter().filter_map(|name| {
-        let number = number(name, marks)?;
-        precedes(number, own).then(|| Reverse((own.wrapping_sub(number), name)))
-    });
-    let mut nearest_first = BinaryHeap::from_iter(before);
-    let mut blockers = Vec::new();
-    while let Some(Reverse((_, name))) = nearest_first.pop() {
-        blockers.push(name);
-        limit = limit.min(limit_of(name).unwrap_or(1));
-        if blockers.len() >= limit as usize {
-            return blockers;
-        }
-    }
-    Vec::new()
-}
-
-fn limit_of(name: &str) -> Option<u32> {
-    let (before, _) = name.rsplit_once(Kind::Exclusive.mark())?;
-    before.rsplit_once(LIMIT)?.1.parse().ok()
-}
-
-/// The contender with the lowest sequence number.
-pub(super) fn first_contender(names: &[String]) -> Option<&String> {
-    let marks = Kind::Exclusive.yields_to();
-    let numbered = names
-        .iter()
-        .filter_map(|name| Some((number(name, marks)?, name)));
-    let first = numbered.reduce(|a, b| if precedes(a.0, b.0) { a } else { b });
-    first.map(|(_, name)| name)
-}
-
-/// The contenders among the children of a lock, in order of arrival.
-#[doc(hidden)]
-#[must_use]
-pub fn contenders(names: &[String]) -> Vec<&String> {
-    let marks = Kind::Exclusive.yields_to();
-    let first = first_contender(names).and_then(|name| number(name, marks));
-    let by_distance = names
-        .iter()
-        .filter_map(|name| Some(Reverse((number(name, marks)?.wrapping_sub(first?), name))));
-    let mut first_to_last = BinaryHeap::from_iter(by_distance);
-    iter::from_fn(|| Some(first_to_last.pop()?.0.1)).collect()
-}
-
-/// Whether the contender with this name holds a lock that has these children.
-#[doc(hidden)]
-#[must_use]
-pub fn holds(names: &[String], name: &str) -> bool {
-    let kind = if name.contains(Kind::Read.mark()) {
-        Kind::Read
-    } else {
-        Kind::Exclusive
-    };
-    let limit = limit_of(name).unwrap_or(1);
-    number(name, Kind::Exclusive.yields_to())
-        .is_some_and(|own| blockers(names, own, kind.yields_to(), limit).is_empty())
-}
-
-/// The sequence number of a contender whose name has one of these marks.
-fn number(name: &str, marks: &[&str]) -> Option<i32> {
-    let digits = marks
-        .iter()
-        .find_map(|mark| name.rsplit_once(mark))
-        .map(|(_, digits)| digits)?;
-    (10 <= digits.len()).then(|| digits.parse().ok()).flatten()
-}
-
-/// Whether one sequence number was assigned before another. The parent's counter goes from
-/// 2147483647 to -2147483648, so the numbers are compared by their distance.
-const fn precedes(one: i32, other: i32) -> bool {
-    0 < other.wrapping_sub(one)
 }
 
 #[cfg(test)]

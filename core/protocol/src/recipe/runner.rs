@@ -1,4 +1,4 @@
-//! What every client library does around a recipe: it protects new znodes, creates no contender
+//! What every driver does around a recipe: it protects new znodes, creates no contender
 //! that it could not delete, watches the one that is held, and deletes one that a failure has left
 //! behind.
 
@@ -16,8 +16,8 @@ use crate::request::{
 };
 use crate::service::path;
 
-/// A recipe in a client library.
-#[derive(Clone, Debug)]
+/// A recipe, as the libraries and the simulator run it.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Runner<R: Recipe> {
     recipe: R,
     /// The ACL of the recipe's new znodes.
@@ -32,10 +32,20 @@ pub struct Runner<R: Recipe> {
     watched: Option<String>,
 }
 
+/// A request of a [`Runner`], for the client's router.
+#[derive(Debug)]
+pub struct Call {
+    /// The ID that its [`Event::Done`] must have.
+    pub(super) id: u64,
+    pub(super) request: Request,
+    /// See [`Recipe::contender`].
+    pub(super) contender: Option<(String, bool)>,
+}
+
 /// What a [`Runner`] wants from its driver.
 pub struct RunnerOutput<T> {
-    /// Requests, each with the ID that its [`Event::Done`] must have.
-    pub requests: Vec<(u64, Request)>,
+    /// The recipe's requests, and the runner's own.
+    pub requests: Vec<Call>,
     /// The recipe's events.
     pub events: Vec<T>,
 }
@@ -49,7 +59,7 @@ impl<T> Default for RunnerOutput<T> {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 enum Purpose {
     Recipe,
     /// The recipe's create, in a transaction that checks the permission to delete first.
@@ -140,8 +150,14 @@ impl<R: Recipe> Runner<R> {
 
     fn ask(&mut self, request: Request, purpose: Purpose, out: &mut RunnerOutput<R::Event>) {
         self.last_call += 1;
-        self.calls.insert(self.last_call, purpose);
-        out.requests.push((self.last_call, request));
+        let (id, is_recipes) = (self.last_call, purpose == Purpose::Recipe);
+        let contender = self.recipe.contender().filter(|_| is_recipes);
+        self.calls.insert(id, purpose);
+        out.requests.push(Call {
+            id,
+            request,
+            contender,
+        });
     }
 
     fn submit(&mut self, mut request: Request, out: &mut RunnerOutput<R::Event>) {

@@ -1,6 +1,7 @@
 //! Runs several recipes on one client, as the simulator and the web page do. The set routes each
-//! command to its recipe, and each outcome to the recipe that made the request.
+//! command to its recipe. Like the libraries, it runs each in a `Runner`, behind one `Router`.
 
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -14,13 +15,15 @@ use super::election::{self, Election};
 use super::group::{GroupEvent, GroupMember, GroupWatcher, Member, MemberEvent};
 use super::lock::{self, Kind, Lock};
 use super::queue::{ConsumerEvent, Producer, ProducerEvent};
+use super::router::{Router, RouterOutput};
+use super::runner::{Runner, RunnerOutput};
 use super::service::{Directory, DirectoryEvent};
 use super::settings::{Reader, SettingsEvent, Update, Writer, Written};
 use super::steps::{Out, Recipe, RecipeStatus};
 use super::taker::Taker;
 use crate::base::id::Index;
 use crate::client::Event;
-use crate::request::Request;
+use crate::request::{Acl, Request};
 
 /// A command for a recipe. If no recipe exists at the path, one is started.
 ///
@@ -280,6 +283,7 @@ type Address<'a> = (&'a str, Option<Kind>);
 
 /// A type of recipe that a set can run.
 trait Runnable: Recipe {
+    const KIND: RecipeKind;
     fn into_state(self) -> State;
     /// The recipe in this state, if it is of this type.
     fn of(state: &mut State) -> Option<&mut Self>;
@@ -295,6 +299,8 @@ macro_rules! kinds {
         }
 
         $(impl Runnable for $recipe {
+            const KIND: RecipeKind = RecipeKind::$kind;
+
             fn into_state(self) -> State {
                 State::$kind(self)
             }
@@ -312,23 +318,67 @@ macro_rules! kinds {
         })*
 
         impl State {
-            fn status(&self) -> (RecipeKind, RecipeStatus) {
+            const fn kind(&self) -> RecipeKind {
                 match self {
-                    $(Self::$kind(one) => (RecipeKind::$kind, one.status()),)*
+                    $(Self::$kind(_) => RecipeKind::$kind,)*
                 }
             }
         }
 
-        impl One {
-            fn handle(&mut self, place: usize, event: &Event, output: &mut RecipeOutput) {
-                match &mut self.state {
-                    $(State::$kind(one) => {
-                        run(output, place, &self.path, one, |one, out| one.handle(event, out));
-                    })*
+        impl Recipe for One {
+            type Event = RecipeEvent;
+
+            fn status(&self) -> RecipeStatus {
+                match &self.state {
+                    $(State::$kind(one) => one.status(),)*
+                }
+            }
+
+            fn handle(&mut self, event: &Event, out: &mut Out<RecipeEvent>) {
+                match self.state {
+                    $(State::$kind(_) => self.act::<$recipe>(out, |one, out| one.handle(event, out)),)*
+                }
+            }
+
+            fn watched_paths(&self) -> Option<Vec<String>> {
+                match &self.state {
+                    $(State::$kind(one) => one.watched_paths(),)*
+                }
+            }
+
+            fn contender(&self) -> Option<(String, bool)> {
+                match &self.state {
+                    $(State::$kind(one) => one.contender(),)*
+                }
+            }
+
+            fn held_znode(&self) -> Option<String> {
+                match &self.state {
+                    $(State::$kind(one) => one.held_znode(),)*
+                }
+            }
+
+            fn held_znode_deleted(&mut self, out: &mut Out<RecipeEvent>) {
+                match self.state {
+                    $(State::$kind(_) => self.act(out, <$recipe>::held_znode_deleted),)*
                 }
             }
         }
     };
+}
+
+impl One {
+    fn act<R: Runnable>(
+        &mut self,
+        out: &mut Out<RecipeEvent>,
+        act: impl FnOnce(&mut R, &mut Out<R::Event>),
+    ) {
+        if let Some(recipe) = R::of(&mut self.state) {
+            for event in out.nested(|out| act(recipe, out)) {
+                out.emit(R::event(self.path.clone(), event));
+            }
+        }
+    }
 }
 
 kinds! {
@@ -348,35 +398,22 @@ kinds! {
 /// The recipes of one client.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RecipeSet {
-    recipes: Vec<One>,
-    /// For each call in flight, the index of its recipe in `recipes`.
-    callers: LiteMap<u64, usize>,
+    /// The router knows each by its index.
+    recipes: Vec<Runner<One>>,
+    router: Router,
+    /// The ticket of each call in flight.
+    tickets: LiteMap<u64, usize>,
+    /// The last `Connected` event, which tells a new recipe its session.
+    connected: Option<Event>,
 }
 
 /// The output of a [`RecipeSet`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RecipeOutput {
-    /// Requests to send, each with the index of its recipe. Report each call's ID to
-    /// [`RecipeSet::asked`].
+    /// Requests to send, each with a ticket. Report each call's ID to [`RecipeSet::asked`].
     pub requests: Vec<(usize, Request)>,
     /// The recipes' events, in order.
     pub events: Vec<RecipeEvent>,
-}
-
-/// Calls a recipe and collects its output.
-fn run<R: Runnable>(
-    output: &mut RecipeOutput,
-    place: usize,
-    path: &str,
-    recipe: &mut R,
-    act: impl FnOnce(&mut R, &mut Out<R::Event>),
-) {
-    let mut out = Out::default();
-    act(recipe, &mut out);
-    let requests = out.requests.into_iter().map(|request| (place, request));
-    output.requests.extend(requests);
-    let event = |event| R::event(path.into(), event);
-    output.events.extend(out.events.into_iter().map(event));
 }
 
 impl RecipeSet {
@@ -470,38 +507,69 @@ impl RecipeSet {
         }
     }
 
-    /// Records the call ID under which a request from the recipe at index `place` was sent.
-    pub fn asked(&mut self, place: usize, id: u64) {
-        self.callers.insert(id, place);
+    /// Records the call ID under which the request with this ticket was sent.
+    pub fn asked(&mut self, ticket: usize, id: u64) {
+        self.tickets.insert(id, ticket);
     }
 
     /// Handles a client event. Outcomes that no recipe is waiting for are ignored.
     pub fn handle(&mut self, event: &Event, output: &mut RecipeOutput) {
-        if let Event::Done { id, .. } = event {
-            if let Some(place) = self.callers.remove(id)
-                && let Some(one) = self.recipes.get_mut(place)
-            {
-                one.handle(place, event, output);
-            }
-            return;
+        let mut event = match event {
+            Event::Done { id, .. } if !self.tickets.contains_key(id) => return,
+            event => event.clone(),
+        };
+        match &mut event {
+            Event::Done { id, .. } => *id = self.tickets.remove(id).unwrap_or_default() as u64,
+            Event::Connected { .. } => self.connected = Some(event.clone()),
+            _ => {}
         }
-        for (place, one) in self.recipes.iter_mut().enumerate() {
-            one.handle(place, event, output);
+        let mut routed = RouterOutput::default();
+        self.router.handle(event, &mut routed);
+        self.deliver(routed, output);
+    }
+
+    fn deliver(&mut self, mut routed: RouterOutput, output: &mut RecipeOutput) {
+        let mut events = VecDeque::new();
+        loop {
+            events.extend(routed.events.drain(..));
+            let Some((id, event)) = events.pop_front() else {
+                break;
+            };
+            let mut out = RunnerOutput::default();
+            self.recipes[id as usize].handle(&event, &mut out);
+            self.pass_on(id, out, &mut routed, output);
         }
+        let requests = routed.requests.into_iter();
+        (output.requests).extend(requests.map(|(ticket, request)| (ticket as usize, request)));
+    }
+
+    fn pass_on(
+        &mut self,
+        id: u64,
+        mut out: RunnerOutput<RecipeEvent>,
+        routed: &mut RouterOutput,
+        output: &mut RecipeOutput,
+    ) {
+        for call in out.requests {
+            self.router.call(id, call, routed);
+        }
+        output.events.append(&mut out.events);
+    }
+
+    fn all(&self) -> impl Iterator<Item = &One> {
+        self.recipes.iter().map(Runner::recipe)
     }
 
     /// The kind, path and status of each recipe that was ever started.
     pub fn statuses(&self) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
-        self.recipes.iter().map(|one| {
-            let (kind, status) = one.state.status();
-            (kind, &*one.path, status)
-        })
+        self.all()
+            .map(|one| (one.state.kind(), &*one.path, one.status()))
     }
 
     /// Returns the members of the group at `path`, as last seen by one of this client's watchers or
     /// directories.
     pub fn present(&self, path: &str) -> impl Iterator<Item = GroupMember> {
-        let rolls = self.recipes.iter().filter(move |one| one.path == path);
+        let rolls = self.all().filter(move |one| one.path == path);
         rolls.flat_map(|one| {
             let (roll, directory) = match &one.state {
                 State::Group(roll) => (Some(roll.present()), None),
@@ -515,7 +583,7 @@ impl RecipeSet {
 
     /// The fencing tokens of all held locks and leaderships, with their paths.
     pub fn tokens(&self) -> impl Iterator<Item = (&str, Index)> {
-        self.recipes.iter().filter_map(|one| {
+        self.all().filter_map(|one| {
             let token = match &one.state {
                 State::Lock(lock) => lock.token(),
                 State::Election(election) => election.token(),
@@ -525,30 +593,47 @@ impl RecipeSet {
         })
     }
 
-    /// The recipe of this type at an address, and its index.
-    fn find<R: Runnable>(&mut self, (path, kind): Address<'_>) -> Option<(usize, &mut R)> {
-        let all = self.recipes.iter_mut().enumerate();
-        let mut there = all.filter(|(_, one)| one.path == path && one.kind == kind);
-        there.find_map(|(place, one)| Some((place, R::of(&mut one.state)?)))
+    /// The index of the recipe of this type at an address.
+    fn find<R: Runnable>(&self, (path, kind): Address<'_>) -> Option<usize> {
+        let is_wanted = |one: &One| one.path == path && one.kind == kind;
+        self.all()
+            .position(|one| is_wanted(one) && one.state.kind() == R::KIND)
     }
 
     /// Adds a recipe, unless there is one of its type at the address.
     fn start<R: Runnable>(&mut self, (path, kind): Address<'_>, new: R) {
         if self.find::<R>((path, kind)).is_none() {
             let (path, state) = (path.into(), new.into_state());
-            self.recipes.push(One { path, kind, state });
+            self.add(One { path, kind, state });
         }
+    }
+
+    fn add(&mut self, one: One) {
+        let id = self.recipes.len() as u64;
+        self.router.add(id, one.watched_paths());
+        let mut runner = Runner::new(one, [Acl::open()].into());
+        if let Some(connected) = &self.connected {
+            runner.handle(connected, &mut RunnerOutput::default());
+        }
+        self.recipes.push(runner);
     }
 
     /// Calls the recipe at an address, if there is one.
     fn act<R: Runnable>(
         &mut self,
-        (path, kind): Address<'_>,
+        address: Address<'_>,
         output: &mut RecipeOutput,
         act: impl FnOnce(&mut R, &mut Out<R::Event>),
     ) {
-        if let Some((place, recipe)) = self.find((path, kind)) {
-            run(output, place, path, recipe, act);
+        if let Some(index) = self.find::<R>(address) {
+            let (mut act, mut out) = (Some(act), RunnerOutput::default());
+            // One closure type for all recipes keeps the page small.
+            let command: &mut dyn FnMut(&mut One, &mut Out<RecipeEvent>) =
+                &mut |one, out| act.take().into_iter().for_each(|act| one.act(out, act));
+            self.recipes[index].send(command, &mut out);
+            let mut routed = RouterOutput::default();
+            self.pass_on(index as u64, out, &mut routed, output);
+            self.deliver(routed, output);
         }
     }
 }

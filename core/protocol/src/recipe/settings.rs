@@ -1,9 +1,10 @@
 //! Settings that are read and updated atomically.
 //!
 //! Each key is a znode under a root, and the root stores a marker that identifies the last update.
-//! An update is a single transaction that writes the keys and the root, provided that the root has
-//! not changed. A [`Reader`] emits a consistent snapshot initially and after each change. A
-//! [`Writer`] applies updates.
+//! An update is a single transaction that writes the keys and the root. One for a certain version
+//! demands that nothing has changed. Any other reads only its own keys, so updates of different
+//! keys do not conflict. A [`Reader`] emits a consistent snapshot initially and after each change.
+//! A [`Writer`] applies updates.
 //!
 //! kazoo has no equivalent recipe, so this layout is specific to Otterkeeper. A kazoo `DataWatch`
 //! on the root sees every update. The recipe avoids three pitfalls:
@@ -246,10 +247,12 @@ enum Writing {
     Checking(Option<i32>),
     /// The keys are being read. Holds the zxid of the update that wrote the root's marker.
     Looking(Index),
+    /// The update's own keys are being looked for. Holds the root's `czxid` and version.
+    Probing(Index, i32),
     Ensuring(Ensure),
     /// Direct edits are being counted as an update.
     Counting,
-    /// The update is being written, with a compare-and-set on this version.
+    /// The update is being written, after this version was read.
     Setting(i32),
     /// The session is ending. Holds the version that an update without a reply was to replace, if
     /// any.
@@ -329,59 +332,88 @@ impl Writer {
         format!("{:032x}", self.unique).into()
     }
 
-    /// Sends the first pending update, given the current settings.
+    /// Sends the first pending update, which is for a certain version, given the current settings.
     fn known(&mut self, settings: &Settings, out: &mut Out<Written>) {
-        let Some(update) = self.updates.front() else {
-            return self.begin(out);
-        };
-        // Such a key is never among the children, so its creation would be repeated for ever.
-        if update.values.keys().any(|key| key.contains('/')) {
-            return self.refuse(Error::BadArguments, "a key must not contain a slash", out);
-        }
-        if update
-            .version
-            .is_some_and(|wanted| wanted != settings.version)
-        {
-            let version = settings.version;
-            return self.end(Written::Outdated { version }, out);
-        }
-        if !settings.exists {
-            self.state = Writing::Ensuring(Ensure::begin(&self.look.path, out));
+        let root = &self.look.path;
+        let unchanged = Condition::Mzxid(settings.zxid);
+        let set_root = |mark| Op::set_data(root, Some(mark), settings.version);
+        if self.look.is_edited {
+            let other_mark = format!("{:032x}", !self.unique);
+            out.ask(set_root(other_mark.into()).only_if(unchanged));
+            self.state = Writing::Counting;
             return;
         }
-        let set_root = |mark| Op::set_data(self.look.path.clone(), Some(mark), settings.version);
-        let unchanged = Condition::Mzxid(settings.zxid);
-        let require = |condition| Op::require(&self.look.path, condition);
-        let mut ops = vec![require(unchanged), set_root(self.mark())];
-        if update.version.is_some() {
-            if self.look.is_edited {
-                let other_mark = format!("{:032x}", !self.unique);
-                out.ask(set_root(other_mark.into()).only_if(unchanged));
-                self.state = Writing::Counting;
-                return;
-            }
-            // A key that was added or recreated meanwhile has no other version to show for it.
-            ops.push(require(Condition::Pzxid(self.look.pzxid)));
-            for (key, &version) in settings.values.keys().zip(&self.look.versions) {
-                let path = join(&self.look.path, key);
-                ops.push(Op::Check { path, version });
-            }
+        let mut ops = vec![Op::require(root, unchanged), set_root(self.mark())];
+        // A key that was added or recreated meanwhile has no other version to show for it.
+        ops.push(Op::require(root, Condition::Pzxid(self.look.pzxid)));
+        for (key, &version) in settings.values.keys().zip(&self.look.versions) {
+            let path = join(root, key);
+            ops.push(Op::Check { path, version });
         }
-        for (key, value) in &update.values {
-            let path = join(&self.look.path, key);
-            let version = -1;
-            match (settings.values.contains_key(key), value) {
-                (true, Some(data)) => ops.push(Op::set_data(path, Some(data.clone()), version)),
-                (true, None) => ops.push(Op::Delete { path, version }),
-                (false, Some(data)) => {
-                    ops.push(Op::create(path, Some(data.clone()), CreateMode::Persistent))
-                }
-                // The key does not exist.
-                (false, None) => {}
-            }
+        for (key, value) in self.values() {
+            ops.extend(change(
+                join(root, key),
+                settings.values.contains_key(key),
+                value,
+            ));
         }
         out.ask(Request::Multi(ops));
         self.state = Writing::Setting(settings.version);
+    }
+
+    /// Sends the first pending update, which is for any version, given which of its keys exist.
+    fn probed(
+        &mut self,
+        (czxid, version): (Index, i32),
+        keys: &[Result<Response, Error>],
+        out: &mut Out<Written>,
+    ) {
+        let root = &self.look.path;
+        let set_root = Op::set_data(root, Some(self.mark()), -1);
+        let mut ops = vec![Op::require(root, Condition::Czxid(czxid)), set_root];
+        for ((key, value), found) in self.values().zip(keys) {
+            let (path, exists) = (join(root, key), *found != Err(Error::NoNode));
+            if !exists && value.is_none() {
+                // This fails if another update has added the key meanwhile.
+                ops.push(Op::create(&path, None, CreateMode::Persistent));
+            }
+            ops.extend(change(path, exists || value.is_none(), value));
+        }
+        out.ask(Request::Multi(ops));
+        self.state = Writing::Setting(version);
+    }
+
+    fn values(&self) -> impl Iterator<Item = (&String, Option<&Bytes>)> {
+        let values = self
+            .updates
+            .front()
+            .into_iter()
+            .flat_map(|update| &update.values);
+        values.map(|(key, value)| (key, value.as_ref()))
+    }
+
+    /// Continues with the first pending update, given the root if it exists.
+    fn found(&mut self, root: Option<&Stat>, out: &mut Out<Written>) {
+        // Such a key is never among the children, so its creation would be repeated for ever.
+        if self.values().any(|(key, _)| key.contains('/')) {
+            return self.refuse(Error::BadArguments, "a key must not contain a slash", out);
+        }
+        let version = root.map_or(0, |root| root.version);
+        match (self.updates.front().and_then(|update| update.version), root) {
+            (Some(wanted), _) if wanted != version => self.end(Written::Outdated { version }, out),
+            (_, None) => self.state = Writing::Ensuring(Ensure::begin(&self.look.path, out)),
+            (Some(_), Some(root)) => {
+                out.ask(self.look.ask());
+                self.state = Writing::Looking(root.mzxid);
+            }
+            (None, Some(root)) => {
+                // The children show that a key exists, without its value.
+                let read = |key| Read::new(ReadKind::Children, join(&self.look.path, key));
+                let reads = self.values().map(|(key, _)| read(key));
+                out.ask(Request::MultiRead(reads.collect()));
+                self.state = Writing::Probing(root.czxid, version);
+            }
+        }
     }
 
     /// Examines the root. `before` is the version that an update without a reply was to replace.
@@ -400,17 +432,16 @@ impl Writer {
                          overwrite: choose another path, or empty it";
             return self.refuse(Error::BadArguments, cause, out);
         }
-        out.ask(self.look.ask());
-        self.state = Writing::Looking(root.mzxid);
+        self.found(Some(root), out);
     }
 
-    /// Handles the reply to an update of version `before`.
-    fn set(&mut self, before: i32, results: &[Result<Response, Error>], out: &mut Out<Written>) {
+    /// Handles the reply to an update.
+    fn set(&mut self, results: &[Result<Response, Error>], out: &mut Out<Written>) {
         match first_failure(results).map(|(_, error)| error) {
-            None => {
-                let version = before.wrapping_add(1);
-                self.end(Written::Done { version }, out);
+            None if let Some(Ok(Response::Stat(Stat { version, .. }))) = results.get(1) => {
+                self.end(Written::Done { version: *version }, out);
             }
+            None => self.end(Written::Unknown, out),
             // Another client was faster, or creates and deletes keys without this recipe.
             Some(Error::BadVersion | Error::NoNode | Error::NodeExists) => self.begin(out),
             Some(Error::NotEmpty) => {
@@ -424,6 +455,16 @@ impl Writer {
     fn check(&mut self, before: Option<i32>, out: &mut Out<Written>) {
         out.ask(Request::Latest(Read::new(ReadKind::Data, &self.look.path)));
         self.state = Writing::Checking(before);
+    }
+}
+
+/// The operation that gives a key its new value, if it needs one.
+fn change(path: String, exists: bool, value: Option<&Bytes>) -> Option<Op> {
+    match (exists, value.cloned()) {
+        (true, data @ Some(_)) => Some(Op::set_data(path, data, -1)),
+        (true, None) => Some(Op::delete(path, -1)),
+        (false, data @ Some(_)) => Some(Op::create(path, data, CreateMode::Persistent)),
+        (false, None) => None,
     }
 }
 
@@ -465,9 +506,7 @@ impl Steps for Writer {
             (Writing::Checking(before), Answer::Yes(Response::Data { data, stat })) => {
                 self.checked(before, data.as_deref().unwrap_or_default(), stat, out);
             }
-            (Writing::Checking(_), Answer::No(Error::NoNode)) => {
-                self.known(&Settings::default(), out);
-            }
+            (Writing::Checking(_), Answer::No(Error::NoNode)) => self.found(None, out),
             (Writing::Checking(before), Answer::Unknown) => self.check(before, out),
             (Writing::Checking(before), Answer::Not) => self.state = Writing::Stopped(before),
             (Writing::Checking(Some(_)), Answer::No(_)) => self.end(Written::Unknown, out),
@@ -488,9 +527,10 @@ impl Steps for Writer {
                     Some((_, error)) => self.end(Written::Failed(error), out),
                 }
             }
-            (Writing::Counting, Answer::Unknown) => self.begin(out),
-            (Writing::Setting(before), Answer::Yes(Response::Multi(results))) => {
-                self.set(before, results, out);
+            (Writing::Counting | Writing::Probing(..), Answer::Unknown) => self.begin(out),
+            (Writing::Setting(_), Answer::Yes(Response::Multi(results))) => self.set(results, out),
+            (Writing::Probing(czxid, version), Answer::Yes(Response::Multi(keys))) => {
+                self.probed((czxid, version), keys, out);
             }
             (Writing::Setting(before), Answer::Unknown) => self.check(Some(before), out),
             (_, Answer::Not) => {}

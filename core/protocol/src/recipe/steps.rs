@@ -76,8 +76,14 @@ pub trait Recipe {
     fn identify(&mut self, _unique: u128) {}
 
     /// The recipe needs the watch events of only these znodes and those below them. With `None`, it
-    /// gets all events.
+    /// gets all events. With no paths, it gets those of the znode that it has watched last.
     fn watched_paths(&self) -> Option<Vec<String>> {
+        None
+    }
+
+    /// While the recipe lists the contenders of a lock: its own znode, and whether it waits.
+    #[doc(hidden)]
+    fn contender(&self) -> Option<(String, bool)> {
         None
     }
 

@@ -196,6 +196,10 @@ fn event_text(event: &RecipeEvent) -> String {
 fn request_text(request: &Request) -> String {
     match request {
         Request::Write(op) => op_text(op),
+        // A lock's contender.
+        Request::Multi(ops) if let [Op::Require { .. }, create @ Op::Create { .. }] = &ops[..] => {
+            op_text(create)
+        }
         Request::Read(Read { kind, path, watch }) => {
             format!(
                 "{kind:?} {path}{}",
@@ -232,6 +236,11 @@ fn op_text(op: &Op) -> String {
 pub(super) fn reply_text(reply: &Reply) -> String {
     let text = match &reply.result {
         Ok(Response::Created { path, .. }) => format!("created {path}"),
+        Ok(Response::Multi(results))
+            if let [Ok(Response::Checked), Ok(Response::Created { path, .. })] = &results[..] =>
+        {
+            format!("created {path}")
+        }
         Ok(Response::Stat(stat)) => format!("version {}", stat.version),
         Ok(Response::Data { data, stat }) => {
             let data = data

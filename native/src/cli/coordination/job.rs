@@ -20,7 +20,6 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use otterkeeper_client::internal::Lease;
 
-pub(crate) use self::guardian::command;
 use self::supervisor::Job;
 use crate::cli::args::time_spans::or_seconds;
 use crate::cli::console::failure::Failure;
@@ -112,6 +111,13 @@ impl JobOptions {
         }
         Ok(job.wait(signals).await)
     }
+}
+
+/// The command of a job, to which the caller may add variables.
+pub(crate) fn command(words: &[OsString]) -> Command {
+    let mut command = Command::new(&words[0]);
+    command.args(&words[1..]);
+    command
 }
 
 /// Prints why a command did not start.

@@ -48,7 +48,7 @@ async fn follow(session: &mut Session<'_>, path: &str) -> Result<(), Failure> {
     loop {
         tokio::select! {
             biased;
-            leader = election.next() => show(session, leader?)?,
+            leader = election.next_event() => show(session, leader?)?,
             event = session.next() => session.report_connection(&event?),
         }
     }

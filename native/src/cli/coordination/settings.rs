@@ -190,7 +190,7 @@ async fn watch(
     loop {
         tokio::select! {
             biased;
-            settings = reader.next() => {
+            settings = reader.next_event() => {
                 let settings = settings?;
                 if !hook.has_command() {
                     show(session, &settings)?;

@@ -1,6 +1,7 @@
 //! How commands reach protected servers: TLS, and the token of an administrator.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use otterkeeper_client::Tls;
 use otterkeeper_server::security::Secret;
@@ -13,7 +14,7 @@ const HEADING: &str = "Security options";
 #[derive(clap::Args, Clone, Default, Debug)]
 pub(crate) struct Access {
     /// Connect with TLS, verifying servers against the system's trusted CAs.
-    #[arg(long, help_heading = HEADING)]
+    #[arg(long, env = "OTTERKEEPER_TLS", help_heading = HEADING)]
     tls: bool,
     /// Connect with TLS, verifying servers against the CA certificates in this PEM file.
     #[arg(long, env = "OTTERKEEPER_TLS_CA", value_name = "FILE", help_heading = HEADING)]
@@ -67,6 +68,22 @@ impl Access {
             tls_key,
             admin_token: self.admin_token.or(token),
             cluster: self.cluster,
+        }
+    }
+
+    /// Gives these options to another process of this program.
+    pub(super) fn pass_to(&self, command: &mut Command) {
+        let files = [
+            ("OTTERKEEPER_TLS_CA", &self.tls_ca),
+            ("OTTERKEEPER_TLS_CERT", &self.tls_cert),
+            ("OTTERKEEPER_TLS_KEY", &self.tls_key),
+        ];
+        for (name, file) in files {
+            command.envs(file.iter().map(|file| (name, file)));
+        }
+        command.envs(self.tls.then_some(("OTTERKEEPER_TLS", "true")));
+        if let Some(token) = &self.admin_token {
+            command.env("OTTERKEEPER_ADMIN_TOKEN", token);
         }
     }
 

@@ -3,6 +3,7 @@
 mod output;
 
 use core::time::Duration;
+use std::process::Command;
 
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
@@ -15,9 +16,9 @@ use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
 
 pub(crate) use self::output::name;
-use super::Remote;
 use super::advice::explain;
 use super::protection::Access;
+use super::{Auth, Remote, SHELL_LOGINS};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::console::terminal::for_stderr;
@@ -47,8 +48,10 @@ pub(crate) struct Session<'a> {
     is_shell: bool,
     /// Whether the client was closed, so that no more events come.
     events_closed: bool,
-    /// Users that were added after the start, each as `USER:PASSWORD`.
-    added: Vec<String>,
+    /// Whether the shell has closed it, and opened no other since.
+    is_closed: bool,
+    /// The logins that the shell has added.
+    added: Vec<Auth>,
 }
 
 impl<'a> Session<'a> {
@@ -61,6 +64,7 @@ impl<'a> Session<'a> {
             number: 0,
             is_shell: false,
             events_closed: false,
+            is_closed: false,
             added: Vec::new(),
         }
     }
@@ -76,20 +80,32 @@ impl<'a> Session<'a> {
     }
 
     /// Notes credentials that the shell has added to this session.
-    pub(crate) fn add_digest(&mut self, proof: String) {
-        self.added.push(proof);
+    pub(crate) fn add_login(&mut self, login: Auth) {
+        self.added.push(login);
+    }
+
+    fn logins(&self) -> impl Iterator<Item = &Auth> {
+        self.remote.auth.iter().chain(&self.added)
     }
 
     /// The users of this session, each as `USER:PASSWORD`.
     pub(crate) fn digests(&self) -> impl Iterator<Item = &str> {
-        let digests = self
-            .remote
-            .auth
-            .iter()
-            .filter(|auth| auth.scheme == "digest");
-        digests
-            .map(|auth| &*auth.proof)
-            .chain(self.added.iter().map(String::as_str))
+        let digests = self.logins().filter(|auth| auth.scheme == "digest");
+        digests.map(|auth| &*auth.proof)
+    }
+
+    /// Gives another process of this program the session's server, TLS options and logins.
+    pub(crate) fn pass_to(&self, command: &mut Command) {
+        let mut access = self.access().clone();
+        if let Some(token) = self.added.iter().rfind(|auth| auth.scheme == "token") {
+            access.admin_token = Some(token.proof.clone());
+        }
+        access.pass_to(command);
+        let logins = serde_json::json!(Vec::from_iter(self.logins()));
+        command
+            .env("OTTERKEEPER_SERVER", self.client.server())
+            .env_remove("OTTERKEEPER_AUTH")
+            .env(SHELL_LOGINS, logins.to_string());
     }
 
     /// How this session's servers are reached.
@@ -133,21 +149,32 @@ impl<'a> Session<'a> {
     }
 
     /// Closes the session. A shell can open another one by `reconnect`.
-    pub(crate) async fn close(&self) {
+    pub(crate) async fn close(&mut self) {
+        self.is_closed = true;
         self.client.clone().close().await;
     }
 
-    /// Opens another session, on the given servers or on those of the command line.
+    /// Fails unless the session is open.
+    pub(crate) fn require_open(&self) -> Result<(), Failure> {
+        if self.is_closed {
+            let what = "the session is closed; run `connect` to open a new one";
+            return Err(Failure::Usage(what.into()));
+        }
+        Ok(())
+    }
+
+    /// Opens another session, on the given servers or on those of the command line. The present one
+    /// is closed even if that fails, because the next commands are meant for the other servers.
     pub(crate) async fn reconnect(&mut self, servers: &[String]) -> Result<(), Failure> {
         let servers = match servers {
             [] => &self.remote.servers.server,
             servers => servers,
         };
-        let client = self.remote.connect(servers).await?;
         self.close().await;
+        let client = self.remote.connect(servers).await?;
         self.events = client.events();
         self.client = client;
-        (self.is_lost, self.events_closed) = (false, false);
+        (self.is_lost, self.events_closed, self.is_closed) = (false, false, false);
         self.added.clear();
         errln!("connected to {}", self.client.server());
         Ok(())

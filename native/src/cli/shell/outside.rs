@@ -16,15 +16,11 @@ pub(super) const COMMANDS: [&str; 12] = [
     "settings", "watch",
 ];
 
-/// Runs a command at the server of the shell's session, with its first user.
+/// Runs a command at the server of the shell's session, with its logins.
 pub(super) async fn run(session: &Session<'_>, words: &[String]) -> Result<(), Failure> {
+    session.require_open()?;
     let mut command = Command::new(std::env::current_exe()?);
-    command
-        .args(words)
-        .env("OTTERKEEPER_SERVER", session.client.server());
-    if let Some(user) = session.digests().next() {
-        command.env("OTTERKEEPER_AUTH", format!("digest:{user}"));
-    }
+    session.pass_to(command.args(words).as_std_mut());
     if !io::stdin().is_terminal() {
         // If the input is a pipe, it holds the shell's further lines, which the command must not
         // consume.

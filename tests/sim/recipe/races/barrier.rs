@@ -30,7 +30,11 @@ impl Scenario for Waiter {
     fn check_end(&self, step: &Step) {
         let is_raised = step.after.get(PATH).is_some();
         let status = self.0.status();
-        assert!(status == RecipeStatus::Idle || is_raised && status == RecipeStatus::Waiting);
+        assert!(
+            self.0.is_closed
+                || status == RecipeStatus::Idle
+                || is_raised && status == RecipeStatus::Waiting
+        );
     }
 }
 
@@ -78,6 +82,7 @@ impl Scenario for Parties {
             self.added += usize::from(edit.action == Action::AddChild && edit.path == PATH);
             self.is_disrupted |= edit.action != Action::Set;
         }
+        self.is_disrupted |= step.has_fault;
         let has_znode = |client: &Client<_>| step.after.owned_by(client.session).count() > 0;
         for (client, has_arrived) in self.clients.iter().zip(&mut self.has_arrived) {
             *has_arrived |= has_znode(client);
@@ -89,8 +94,8 @@ impl Scenario for Parties {
                     assert!(missing.count() <= self.added, "a party enters too early");
                 }
                 DoubleBarrierEvent::Left => {
-                    // The others do not wait for a party whose znode the operator has deleted.
-                    let is_inside = |client| has_znode(client) && is_holding(client.recipe());
+                    // The others do not wait for a party whose znode was deleted or has expired.
+                    let is_inside = |client: &Client<_>| !client.has_expired && has_znode(client) && is_holding(client.recipe());
                     assert!(!self.clients.iter().any(is_inside), "it leaves too early");
                     self.left += 1;
                 }
@@ -104,7 +109,7 @@ impl Scenario for Parties {
             assert_eq!(self.left, self.clients.len(), "a party is stuck");
             assert_eq!(step.after.children(PATH).count(), 0);
         }
-        for client in &self.clients {
+        for client in self.clients.iter().filter(|client| !client.is_closed) {
             assert_ne!(client.status(), RecipeStatus::Busy);
         }
     }

@@ -4,12 +4,14 @@
 //! looks like one whose next request is delayed, so this loses no schedule.
 
 use core::fmt::{self, Debug};
+use core::mem;
 use std::collections::{BTreeSet, VecDeque};
 
 use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::client::Event;
+use otterkeeper_core::client::{Event, Outcome};
 use otterkeeper_core::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_core::request::{Acl, Op, Request};
+use otterkeeper_node::internal::{Router, RouterOutput};
 
 pub(super) type Command<R> = fn(&mut R, &mut Out<<R as Recipe>::Event>);
 type Condition<R> = fn(&R) -> bool;
@@ -38,9 +40,12 @@ impl Call {
 #[derive(Clone)]
 pub(super) struct Client<R: Recipe> {
     runner: Runner<R>,
+    router: Router,
     script: VecDeque<(Condition<R>, Command<R>)>,
     calls: VecDeque<Call>,
     pub(super) session: SessionId,
+    pub(super) is_closed: bool,
+    pub(super) has_expired: bool,
     /// What the recipe has emitted in the last step.
     pub(super) events: Vec<R::Event>,
 }
@@ -48,7 +53,12 @@ pub(super) struct Client<R: Recipe> {
 impl<R: Recipe> Client<R> {
     /// A client that has given its recipe a first command.
     pub(super) fn new(recipe: R, command: impl FnOnce(&mut R, &mut Out<R::Event>)) -> Self {
+        let mut router = Router::default();
+        router.add(0, recipe.watched_paths());
         let mut client = Self {
+            router,
+            is_closed: false,
+            has_expired: false,
             runner: Runner::new(recipe, Acl::inherited()),
             script: VecDeque::new(),
             calls: VecDeque::new(),
@@ -82,12 +92,23 @@ impl<R: Recipe> Client<R> {
         let mut out = RunnerOutput::default();
         act(&mut self.runner, &mut out);
         self.events.append(&mut out.events);
-        for (id, request) in out.requests {
+        let mut routed = RouterOutput::default();
+        for call in out.requests {
+            self.router.call(0, call, &mut routed);
+        }
+        self.carry_out(routed);
+    }
+
+    fn carry_out(&mut self, routed: RouterOutput) {
+        for (id, request) in routed.requests {
             self.calls.push_back(Call {
                 id,
                 request,
                 newer_znodes: BTreeSet::new(),
             });
+        }
+        for (_, event) in routed.events {
+            self.drive(|runner, out| runner.handle(&event, out));
         }
     }
 }
@@ -95,7 +116,18 @@ impl<R: Recipe> Client<R> {
 /// Leaves out the IDs of calls, which would distinguish states that behave alike.
 impl<R: Recipe + Debug> Debug for Client<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} {}", self.recipe(), self.script.len())?;
+        write!(
+            f,
+            "{:?} {} {}",
+            self.recipe(),
+            self.script.len(),
+            self.is_closed
+        )?;
+        let router = format!("{:?}", self.router);
+        let locks = &router[router.find("locks:").unwrap()..router.find("callers:").unwrap()];
+        for part in locks.split("call: Some(") {
+            f.write_str(part.trim_start_matches(|letter: char| letter.is_ascii_digit()))?;
+        }
         for call in &self.calls {
             write!(f, "{:?} {:?}", call.request, call.newer_znodes)?;
         }
@@ -118,6 +150,19 @@ pub(super) trait AnyClient {
     fn has_command(&self) -> bool;
     fn run_command(&mut self);
     fn take_events(&mut self) -> Vec<String>;
+
+    /// Ends the calls in flight, and refuses those that follow from that, as a client does at the
+    /// end of its session.
+    fn give_up_calls(&mut self) {
+        for Call { id, .. } in mem::take(self.calls()) {
+            let outcome = Outcome::Unknown;
+            self.handle(&Event::Done { id, outcome });
+        }
+        while let Some(Call { id, .. }) = self.calls().pop_front() {
+            let outcome = Outcome::Unsent;
+            self.handle(&Event::Done { id, outcome });
+        }
+    }
 }
 
 impl<R: Recipe<Event: Debug>> AnyClient for Client<R> {
@@ -126,15 +171,20 @@ impl<R: Recipe<Event: Debug>> AnyClient for Client<R> {
     }
 
     fn handle(&mut self, event: &Event) {
-        if let Event::Connected { session, .. } = event {
-            self.session = *session;
+        match event {
+            Event::Connected { session, .. } => self.session = *session,
+            Event::Expired { .. } => self.has_expired = true,
+            Event::Closed { .. } => self.is_closed = true,
+            _ => {}
         }
-        self.drive(|runner, out| runner.handle(event, out));
+        let mut routed = RouterOutput::default();
+        self.router.handle(event.clone(), &mut routed);
+        self.carry_out(routed);
     }
 
     fn has_command(&self) -> bool {
         let next = self.script.front();
-        next.is_some_and(|(condition, _)| condition(self.recipe()))
+        !self.is_closed && next.is_some_and(|(condition, _)| condition(self.recipe()))
     }
 
     fn run_command(&mut self) {

@@ -10,7 +10,7 @@ use std::thread;
 
 use otterkeeper_client::request::first_failure;
 use otterkeeper_core::client::{Event, Outcome};
-use otterkeeper_core::request::{Error, Request, Response};
+use otterkeeper_core::request::{Error, Request, Response, WatchKind, WatchMode};
 
 use super::client::{AnyClient, Call};
 use super::operator::Edit;
@@ -28,6 +28,9 @@ pub(super) trait Scenario: Clone + Debug {
     const CHILD: &str = "extra";
     /// The znodes that the operator may create while they are missing.
     const PATHS: &[&str] = &[];
+
+    /// Whether the checks allow for a lost reply and an ended session.
+    const HAS_FAULTS: bool = true;
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient>;
 
@@ -51,11 +54,16 @@ pub(super) struct Step<'a> {
     pub(super) before: &'a Tree,
     pub(super) after: &'a Tree,
     pub(super) edit: Option<&'a Edit>,
-    /// Whether the operator has made any edit so far.
+    /// Whether there has been any edit or fault so far.
     pub(super) is_edited: bool,
+    pub(super) has_fault: bool,
 }
 
 impl Step<'_> {
+    pub(super) fn request(&self) -> Option<&Request> {
+        self.call.map(|call| &call.request)
+    }
+
     pub(super) fn created(&self) -> impl Iterator<Item = &Znode> {
         let znodes = self.after.znodes();
         znodes.filter(|znode| !self.before.contains(znode))
@@ -79,9 +87,9 @@ impl Step<'_> {
     }
 }
 
-/// Explores a scenario with up to `edits` edits, on the tree that `setup` creates. To show that the
-/// search is not vacuous, each of the `expected` words must occur in some schedule's requests,
-/// errors or events.
+/// Explores a scenario with up to `edits` edits, or else one fault, on the tree that `setup`
+/// creates. To show that the search is not vacuous, each of the `expected` words must occur in some
+/// schedule's requests, errors or events.
 pub(super) fn explore<S: Scenario>(
     mut scenario: S,
     setup: &[Request],
@@ -106,6 +114,7 @@ pub(super) fn explore<S: Scenario>(
         server,
         scenario,
         edits: 0,
+        has_fault: false,
     };
     let mut explorer = Explorer {
         max_edits: edits,
@@ -125,6 +134,16 @@ struct State<S> {
     tree: Rc<Tree>,
     scenario: S,
     edits: usize,
+    has_fault: bool,
+}
+
+/// What can happen to a client.
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Fault {
+    /// The outcome of its oldest request is unknown.
+    LostReply,
+    Expiry,
+    Close,
 }
 
 enum Move {
@@ -133,6 +152,8 @@ enum Move {
     /// This client gives its recipe the next command.
     Command(usize),
     Edit(Edit),
+    /// Has the client, and whether its oldest request is executed first.
+    Fault(Fault, usize, bool),
 }
 
 impl<S: Scenario> State<S> {
@@ -145,11 +166,61 @@ impl<S: Scenario> State<S> {
         moves
     }
 
-    /// Executes a request, and delivers its outcome and the watch events. Returns its error.
-    fn execute(&mut self, sender: usize, id: u64, request: Request) -> Option<Error> {
-        let is_write = request.ops().is_some();
-        let events = self.server.execute(sender, id, request);
+    fn faults(&mut self) -> Vec<Move> {
+        let mut moves = Vec::new();
+        for (index, client) in self.scenario.clients().into_iter().enumerate() {
+            let has_call = !client.calls().is_empty();
+            for fault in [Fault::LostReply, Fault::Expiry, Fault::Close] {
+                let is_possible = has_call || fault != Fault::LostReply;
+                moves.extend(is_possible.then_some(Move::Fault(fault, index, false)));
+                moves.extend(has_call.then_some(Move::Fault(fault, index, true)));
+            }
+        }
+        moves
+    }
+
+    fn end_session(&mut self, client: usize, fault: Fault) {
+        let session = self.server.session(client);
+        let watches = self.server.watches(client).into_iter();
+        let watches = Vec::from_iter(watches.filter_map(|(path, kind)| match kind {
+            WatchKind::Persistent => Some((path.to_owned(), WatchMode::Persistent)),
+            WatchKind::Recursive => Some((path.to_owned(), WatchMode::Recursive)),
+            _ => None,
+        }));
+        self.execute(client, None, Request::Close);
+        self.scenario.clients()[client].give_up_calls();
+        if fault == Fault::Close {
+            self.scenario.clients()[client].handle(&Event::Closed { session });
+            return self.scenario.clients()[client].give_up_calls();
+        }
+        self.server.replace_session(client);
+        let connected = Event::Connected {
+            server: 0,
+            session: self.server.session(client),
+            resumed: false,
+        };
+        for event in [Event::Expired { session }, connected] {
+            self.scenario.clients()[client].handle(&event);
+        }
+        for (path, mode) in watches {
+            let missed = Event::Missed { path: path.clone() };
+            let since = None;
+            self.execute(client, None, Request::AddWatch { path, mode, since });
+            self.scenario.clients()[client].handle(&missed);
+        }
+    }
+
+    /// Executes a request, and delivers the watch events. Without an ID, its reply is lost. Returns
+    /// its error.
+    fn execute(&mut self, sender: usize, id: Option<u64>, request: Request) -> Option<Error> {
+        let is_close = request == Request::Close;
+        let is_write = request.ops().is_some() || is_close;
+        let mut events = self.server.execute(sender, id.unwrap_or(0), request);
         let error = error_in(&events);
+        events.retain(|(receiver, event)| match event {
+            Event::Done { .. } => id.is_some(),
+            _ => !is_close || *receiver != sender,
+        });
         let mut clients = self.scenario.clients();
         if is_write && error.is_none() {
             let tree = Rc::new(self.server.tree());
@@ -171,7 +242,10 @@ impl<S: Scenario> State<S> {
 
     /// Recipes only compare zxids, so states are equal if their zxids are in the same order.
     fn fingerprint(&mut self) -> u64 {
-        let mut text = format!("{:?}{:?}{:?}", self.scenario, self.tree, self.edits);
+        let mut text = format!(
+            "{:?}",
+            (&self.scenario, &self.tree, self.edits, self.has_fault)
+        );
         for client in 0..self.scenario.clients().len() {
             write!(text, "{:?}", self.server.watches(client)).unwrap();
         }
@@ -214,7 +288,10 @@ impl Explorer {
         }
         let mut moves = state.client_moves();
         let mut schedules = u128::from(moves.is_empty());
-        if state.edits < self.max_edits {
+        if S::HAS_FAULTS && state.edits == 0 && !state.has_fault {
+            moves.extend(state.faults());
+        }
+        if state.edits < self.max_edits && !state.has_fault {
             let edits = Edit::all(&state.tree, S::CHILD, S::PATHS).into_iter();
             let edits = edits.filter(|edit| state.scenario.includes(edit));
             moves.extend(edits.map(Move::Edit));
@@ -239,7 +316,7 @@ impl Explorer {
                 let Call { id, request, .. } = call.insert(oldest.expect("one is in flight"));
                 sender = Some(client);
                 self.log(format_args!("client {client}: {request:?}"));
-                if let Some(error) = state.execute(client, *id, request.clone()) {
+                if let Some(error) = state.execute(client, Some(*id), request.clone()) {
                     self.log(format_args!(" fails with {error:?}"));
                 }
             }
@@ -254,9 +331,26 @@ impl Explorer {
                 let data = (1_000 * (state.edits + 1)).to_string();
                 let operator = state.scenario.clients().len();
                 for request in edit.requests(&before, S::CHILD, &data) {
-                    assert_eq!(state.execute(operator, 0, request), None);
+                    assert_eq!(state.execute(operator, None, request), None);
                 }
                 state.edits += 1;
+            }
+            Move::Fault(fault, client, is_executed) => {
+                self.log(format_args!("client {client}: {fault:?}"));
+                state.has_fault = true;
+                let oldest = state.scenario.clients()[client].calls().front().cloned();
+                if let Some(Call { request, .. }) = oldest.filter(|_| is_executed) {
+                    self.log(format_args!(" after {request:?}"));
+                    state.execute(client, None, request);
+                    sender = Some(client);
+                }
+                if fault == Fault::LostReply {
+                    let client = &mut state.scenario.clients()[client];
+                    let (id, outcome) = (client.calls().pop_front().unwrap().id, Outcome::Unknown);
+                    client.handle(&Event::Done { id, outcome });
+                } else {
+                    state.end_session(client, fault);
+                }
             }
         }
         let has_ended = state.client_moves().is_empty();
@@ -269,7 +363,8 @@ impl Explorer {
                 Move::Edit(edit) => Some(edit),
                 _ => None,
             },
-            is_edited: state.edits > 0,
+            is_edited: state.edits > 0 || state.has_fault,
+            has_fault: state.has_fault,
         };
         state.scenario.check(&step);
         if has_ended {

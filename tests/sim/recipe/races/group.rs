@@ -44,7 +44,7 @@ impl Scenario for Members {
                 assert!(znode.is_some(), "a member has not noticed its loss");
             }
         }
-        if let Some(sender) = step.sender {
+        if let Some(sender) = step.sender.filter(|sender| !self.clients[*sender].has_expired) {
             let session = self.clients[sender].session;
             for znode in step.deleted().filter(|znode| !znode.is_persistent()) {
                 assert_eq!(znode.stat.ephemeral_owner, session);
@@ -55,7 +55,9 @@ impl Scenario for Members {
     fn check_end(&self, step: &Step) {
         for (client, stays) in self.clients.iter().zip(&self.stays) {
             let znodes = step.after.owned_by(client.session).count();
-            if *stays {
+            if client.is_closed {
+                assert!(!is_holding(client.recipe()));
+            } else if *stays {
                 assert!(is_holding(client.recipe()));
                 assert_eq!(znodes, 1, "a member is not registered");
             } else {

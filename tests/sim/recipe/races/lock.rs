@@ -94,7 +94,7 @@ impl<R: Recipe<Event: Clone + Debug> + Clone + Debug> Scenario for Contenders<R>
                     assert!(step.is_edited, "a holder has no znode");
                     assert!(client.has_request(), "a holder has not noticed its loss");
                 }
-                (RecipeStatus::Waiting, Some(own)) => {
+                (RecipeStatus::Waiting, Some(own)) if !client.has_request() => {
                     // A znode that the operator has recreated keeps its sequence number.
                     let may_precede =
                         |other: &Znode| other.stat.czxid < own.stat.czxid || other.is_persistent();
@@ -119,7 +119,7 @@ impl<R: Recipe<Event: Clone + Debug> + Clone + Debug> Scenario for Contenders<R>
     fn check_end(&self, step: &Step) {
         let is_blocked = contenders(step.after).any(Znode::is_persistent);
         for (client, is_served) in self.clients.iter().zip(&self.is_served) {
-            if !(is_blocked && client.status() == RecipeStatus::Waiting) {
+            if !(client.is_closed || is_blocked && client.status() == RecipeStatus::Waiting) {
                 assert_eq!(client.status(), RecipeStatus::Idle);
                 assert!(is_served, "a contender has given up");
                 assert_eq!(step.after.owned_by(client.session).count(), 0);

@@ -16,6 +16,7 @@ struct Producers {
 }
 
 impl Scenario for Producers {
+    const HAS_FAULTS: bool = false;
     const CHILD: &str = "entry-100-";
     const PATHS: &[&str] = &["/q", ENTRIES];
 

@@ -162,7 +162,7 @@ impl Queue {
             let job = jobs.find(|job| job.client == sender && job.name == entry.name());
             let job = job.expect("only a worker deletes its entry");
             let done = (job.worker, JobEvent::Done);
-            assert!(self.clients[sender].events.contains(&done));
+            assert!(self.clients[sender].events.contains(&done) || step.has_fault);
             assert_ne!(self.verdict(job), Verdict::GiveBack);
             assert!(job.entry(step.before).is_some(), "job lost");
             if self.verdict(job) == Verdict::SetAside {
@@ -193,6 +193,7 @@ impl Queue {
             let job = job.expect("the worker had a job");
             assert!(!job.has_claim(step.after));
             let is_deleted = step.has_changed(&format!("{ENTRIES}/{}", job.name));
+            let is_deleted = is_deleted || step.has_fault && job.entry(step.after).is_none();
             assert!(is_deleted || self.verdict(&job) == Verdict::GiveBack);
         } else {
             assert!(step.is_edited, "{event:?} has no cause");
@@ -231,10 +232,10 @@ impl Scenario for Queue {
     fn check_end(&self, step: &Step) {
         let is_free = |entry: &Znode| {
             let claim = format!("{TAKEN}/{}", entry.name());
-            step.after.get(&claim).is_none()
+            step.after.get(&claim).is_none() && entry.stat.num_children == 0
         };
         let has_free_entry = step.after.children(ENTRIES).any(is_free);
-        for client in &self.clients {
+        for client in self.clients.iter().filter(|client| !client.is_closed) {
             for phase in client.recipe().workers.values() {
                 assert_eq!(*phase, Phase::Waiting);
                 assert!(!has_free_entry, "a worker waits beside a free entry");

@@ -37,6 +37,7 @@ impl Retries {
 }
 
 impl Scenario for Retries {
+    const HAS_FAULTS: bool = false;
     const CHILD: &str = "entry-050-";
     const PATHS: &[&str] = &["/q/failed/taken/entry-100-0000000000"];
 

@@ -17,24 +17,33 @@ pub(super) const REQUEST_BYTES: usize = 1_024;
 pub(super) struct Server {
     node: Box<Node>,
     now: Time,
+    /// The connection of each client, and a spare one for a client whose session has expired.
+    conns: Vec<ConnId>,
 }
 
 impl Server {
     /// Starts with a session for each client.
     pub(super) fn new(clients: usize) -> Self {
         let mut cluster = TestCluster::new(1, |config| config.request_bytes = REQUEST_BYTES as u32);
-        for client in 0..clients {
-            cluster.connect(0, conn(client), "127.0.0.1:1");
+        let conns = Vec::from_iter((0..=clients as u64).map(|client| ConnId(client + 1)));
+        for conn in &conns {
+            cluster.connect(0, *conn, "127.0.0.1:1");
         }
         Self {
             node: Box::new(cluster.nodes.remove(0)),
             now: cluster.now,
+            conns,
         }
     }
 
     pub(super) fn session(&self, client: usize) -> SessionId {
-        let client = self.node.view().client(conn(client));
+        let client = self.node.view().client(self.conns[client]);
         client.expect("every client is connected").0
+    }
+
+    /// Gives a client the spare session.
+    pub(super) fn replace_session(&mut self, client: usize) {
+        self.conns.swap_remove(client);
     }
 
     /// Executes a request. Returns its outcome and the watch events in order, with their clients.
@@ -44,7 +53,7 @@ impl Server {
         id: u64,
         request: Request,
     ) -> Vec<(usize, Event)> {
-        let mut inputs = vec![NodeInput::client(conn(client), id, request)];
+        let mut inputs = vec![NodeInput::client(self.conns[client], id, request)];
         let (mut outputs, mut events) = (Vec::new(), Vec::new());
         while !inputs.is_empty() || self.node.deadline() <= self.now {
             self.node.handle(self.now, inputs.drain(..), &mut outputs);
@@ -56,9 +65,10 @@ impl Server {
                         events.push((client, Event::Done { id, outcome }));
                     }
                     NodeOutput::Notify { conn, event, .. } => {
-                        events.push((conn.0 as usize - 1, Event::Watch(event)));
+                        let client = self.conns.iter().position(|other| *other == conn);
+                        events.push((client.unwrap(), Event::Watch(event)));
                     }
-                    NodeOutput::Note(_) => {}
+                    NodeOutput::Note(_) | NodeOutput::Hangup { .. } => {}
                     other => panic!("the node has an unexpected output: {other:?}"),
                 }
             }
@@ -83,10 +93,6 @@ impl Server {
     }
 
     pub(super) fn watches(&self, client: usize) -> Vec<(&str, WatchKind)> {
-        self.node.view().watches().of(conn(client)).collect()
+        self.node.view().watches().of(self.conns[client]).collect()
     }
-}
-
-const fn conn(client: usize) -> ConnId {
-    ConnId(client as u64 + 1)
 }

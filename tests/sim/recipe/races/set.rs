@@ -87,6 +87,8 @@ impl Recipe for Set {
 struct Sets(Vec<Client<Set>>);
 
 impl Scenario for Sets {
+    const HAS_FAULTS: bool = false;
+
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {
         any(&mut self.0)
     }

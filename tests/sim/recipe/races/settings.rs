@@ -1,5 +1,6 @@
 //! An update of settings is applied whole and once, or not at all. One for a certain version
-//! discards no change that its caller has not seen, and none overwrites other data in the root.
+//! discards no change that its caller has not seen, and none overwrites other data that it has
+//! seen in the root.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +22,8 @@ struct Writers {
     updates: Vec<Option<Update>>,
     /// The keys that the operator has edited since the version was last raised.
     edited: BTreeSet<String>,
+    /// Whether the root had other data when each client last read it.
+    has_seen_other_data: Vec<bool>,
 }
 
 impl Writers {
@@ -33,10 +36,14 @@ impl Writers {
             clients: clients.collect(),
             updates: updates.iter().cloned().map(Some).collect(),
             edited: BTreeSet::new(),
+            has_seen_other_data: vec![false; updates.len()],
         }
     }
 
     fn check_request(&mut self, sender: usize, step: &Step) {
+        let has_version = self.updates[sender]
+            .as_ref()
+            .is_some_and(|update| update.version.is_some());
         let mut expected = step.before.values(PATH);
         let version = step.after.get(PATH).map_or(0, |root| root.stat.version);
         for written in &self.clients[sender].events {
@@ -62,10 +69,16 @@ impl Writers {
             }
         }
         assert_eq!(step.after.values(PATH), expected);
+        // An update for any version cannot notice an edit of the root after it has read that.
         if let Some(root) = step.before.get(PATH)
             && ![0, 32].contains(&root.data.len())
+            && (has_version || self.has_seen_other_data[sender])
         {
             assert!(!step.has_changed(PATH), "other data is overwritten");
+        }
+        if matches!(step.request(), Some(Request::Latest(_))) {
+            let length = step.after.get(PATH).map_or(0, |root| root.data.len());
+            self.has_seen_other_data[sender] = ![0, 32].contains(&length);
         }
     }
 }
@@ -84,6 +97,7 @@ fn apply(update: &Update, values: &mut BTreeMap<String, String>, step: &Step) {
 }
 
 impl Scenario for Writers {
+    const HAS_FAULTS: bool = false;
     const PATHS: &[&str] = &[PATH, "/settings/b", "/settings/c"];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {

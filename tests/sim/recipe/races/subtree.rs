@@ -92,6 +92,7 @@ impl Operations {
 }
 
 impl Scenario for Operations {
+    const HAS_FAULTS: bool = false;
     const PATHS: &[&str] = &[ROOT, "/top/tree/a"];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {

@@ -61,6 +61,9 @@ impl<R: View> Scenario for Follower<R> {
     }
 
     fn check_end(&self, step: &Step) {
+        if self.client.is_closed {
+            return;
+        }
         assert_eq!(self.client.status(), RecipeStatus::Waiting);
         assert_eq!(self.reported, Some(R::expected(step.after)));
     }

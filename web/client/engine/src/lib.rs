@@ -7,13 +7,14 @@ mod report;
 use core::mem;
 use std::collections::{BTreeMap, VecDeque};
 
+use litemap::LiteMap;
 use otterkeeper_protocol::base::rng::Rng;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::{Assembler, part_arrived, ping};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Routes, Verdict};
+use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Router, RouterOutput, Verdict};
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
-use otterkeeper_protocol::request::{Acl, Error, Reply, Request, WatchEvent};
+use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
 use otterkeeper_protocol::service::path;
 use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, encode_client};
 use serde::Serialize;
@@ -26,8 +27,8 @@ use crate::report::{Failure, Report, Update};
 /// Who waits for the outcome of a call.
 enum Caller {
     Script(f64),
-    /// A recipe, and its own ID for the request.
-    Recipe(u64, u64),
+    /// The router, with its own ID for the request.
+    Router(u64),
     /// A recipe that has ended, and cleans up.
     Nobody,
 }
@@ -46,9 +47,11 @@ pub struct Engine {
     last_call: u64,
     callers: BTreeMap<u64, Caller>,
     recipes: BTreeMap<u64, Box<Runner<AnyRecipe>>>,
-    routes: Routes,
+    router: Router,
+    /// The events that the router has for recipes.
+    routed: VecDeque<(u64, Event)>,
     /// Why this client refused a recipe's request, until that recipe's next success.
-    causes: BTreeMap<u64, String>,
+    causes: LiteMap<u64, String>,
     outputs: VecDeque<Output>,
     reports: Vec<Report>,
 }
@@ -88,8 +91,9 @@ impl Engine {
             last_call: 0,
             callers: BTreeMap::new(),
             recipes: BTreeMap::new(),
-            routes: Routes::default(),
-            causes: BTreeMap::new(),
+            router: Router::default(),
+            routed: VecDeque::new(),
+            causes: LiteMap::new(),
             outputs: VecDeque::new(),
             reports: Vec::new(),
         })
@@ -167,7 +171,7 @@ impl Engine {
         let spec = from_value(spec)?;
         let unique = u128::from(self.rng.next_u64()) << 64 | u128::from(self.rng.next_u64());
         let recipe = AnyRecipe::new(path, &spec, unique);
-        self.routes.add(id as u64, recipe.watched_paths());
+        self.router.add(id as u64, recipe.watched_paths());
         self.recipes.insert(
             id as u64,
             Box::new(Runner::new(recipe, self.default_acl.clone())),
@@ -213,7 +217,7 @@ impl Engine {
             self.outputs.clear();
             self.reports.push(Report::Fatal { reason });
         }
-        while let Some(output) = self.outputs.pop_front() {
+        while let Some(output) = self.next_output() {
             let report = match output {
                 Output::Open { link, server } => {
                     (self.link, self.assembler) = (link, Assembler::default());
@@ -236,6 +240,31 @@ impl Engine {
 }
 
 impl Engine {
+    /// The client's next output, once the recipes have handled the earlier ones.
+    fn next_output(&mut self) -> Option<Output> {
+        while let Some((id, event)) = self.routed.pop_front() {
+            if let Event::Done {
+                outcome: Outcome::Answered(Reply { result: Ok(_), .. }),
+                ..
+            } = event
+            {
+                self.causes.remove(&id);
+            }
+            self.drive(id, |runner, out| runner.handle(&event, out));
+        }
+        self.outputs.pop_front()
+    }
+
+    fn route<T>(&mut self, act: impl FnOnce(&mut Router, &mut RouterOutput) -> T) -> T {
+        let mut out = RouterOutput::default();
+        let result = act(&mut self.router, &mut out);
+        self.routed.extend(out.events);
+        for (call, request) in out.requests {
+            self.ask(Caller::Router(call), request);
+        }
+        result
+    }
+
     fn input(&mut self, input: Input) {
         let mut outputs = Vec::new();
         self.client.handle(self.now, input, &mut outputs);
@@ -250,9 +279,6 @@ impl Engine {
         // A server hangs up on a very long request, and the client would resend it forever.
         if bytes > self.request_bytes {
             return self.refuse_too_large(id, caller, bytes);
-        }
-        if let Caller::Recipe(recipe, _) = caller {
-            self.routes.note(recipe, &request);
         }
         // Only the library asks who it is, and it must not fail to connect.
         let is_retried = !matches!(caller, Caller::Script(_)) || request == Request::WhoAmI;
@@ -278,8 +304,10 @@ impl Engine {
                 error.message = why;
                 self.reports.push(Report::Failed { id, error });
             }
-            Caller::Recipe(recipe, _) => {
-                self.causes.insert(recipe, why);
+            Caller::Router(call) => {
+                if let Some(recipe) = self.router.caller(call) {
+                    self.causes.insert(recipe, why);
+                }
                 self.callers.insert(id, caller);
                 let outcome = Outcome::Answered(Reply {
                     zxid: self.client.last_zxid(),
@@ -295,13 +323,8 @@ impl Engine {
     fn done(&mut self, id: u64, outcome: Outcome) -> Option<Report> {
         match self.callers.remove(&id)? {
             Caller::Script(id) => return Some(Report::of_call(id, outcome)),
-            Caller::Recipe(recipe, id) => {
-                if matches!(&outcome, Outcome::Answered(reply) if reply.result.is_ok()) {
-                    self.causes.remove(&recipe);
-                }
-                self.drive(recipe, |runner, out| {
-                    runner.handle(&Event::Done { id, outcome }, out)
-                });
+            Caller::Router(id) => {
+                self.route(|router, out| router.handle(Event::Done { id, outcome }, out))
             }
             Caller::Nobody => {}
         }
@@ -309,15 +332,7 @@ impl Engine {
     }
 
     fn publish(&mut self, event: Event) -> Option<Report> {
-        let receivers = match &event {
-            Event::Watch(WatchEvent { path, .. }) | Event::Missed { path } => {
-                self.routes.receivers(path)
-            }
-            _ => self.recipes.keys().copied().collect(),
-        };
-        for id in receivers {
-            self.drive(id, |runner, out| runner.handle(&event, out));
-        }
+        self.route(|router, out| router.handle(event.clone(), out));
         Some(match event {
             Event::Connected {
                 server, session, ..
@@ -332,7 +347,7 @@ impl Engine {
 
     fn remove(&mut self, id: u64) {
         self.recipes.remove(&id);
-        if let Some((path, mode)) = self.routes.remove(id)
+        if let Some((path, mode)) = self.route(|router, out| router.remove(id, out))
             && let Some(removal) = self.client.release_watch(path, mode)
         {
             self.ask(Caller::Nobody, removal);
@@ -371,8 +386,8 @@ impl Engine {
         if runner.recipe().status() == RecipeStatus::Idle {
             out.events.push(Update::Ended);
         }
-        for (call, request) in out.requests {
-            self.ask(Caller::Recipe(id, call), request);
+        for call in out.requests {
+            self.route(|router, out| router.call(id, call, out));
         }
         for update in out.events {
             let (receiver, mut update) = match update {

@@ -202,6 +202,13 @@ impl Recipe for AnyRecipe {
         each!(self, recipe => recipe.watched_paths())
     }
 
+    fn contender(&self) -> Option<(String, bool)> {
+        match self {
+            Self::Lock(lock) => lock.contender(),
+            _ => None,
+        }
+    }
+
     fn held_znode(&self) -> Option<String> {
         each!(self, recipe => recipe.held_znode())
     }

@@ -130,7 +130,7 @@ impl Report {
                 Err(error) => error.into(),
             },
             Outcome::Unknown => Failure {
-                message: "the session ended before the reply; a write may have been applied".into(),
+                message: "the reply was lost; a write may have been applied".into(),
                 ..Error::OutcomeUnknown.into()
             },
             Outcome::Unsent => Error::SessionExpired.into(),

@@ -49,7 +49,8 @@ impl Dispatcher {
             self.freed = self.freed.max(usize::from(!listing.has_claims()));
             ids.truncate(self.freed);
         }
-        let names: Vec<&str> = listing.free().take(ids.len()).collect();
+        let free = listing.free().filter(|name| !self.skipped.contains(*name));
+        let names: Vec<&str> = free.take(ids.len()).collect();
         if let Some(after) = listing.horizon().filter(|_| names.len() < ids.len()) {
             let page = List {
                 path: self.entries.clone(),

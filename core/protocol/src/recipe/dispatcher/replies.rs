@@ -167,9 +167,9 @@ impl Dispatcher {
             return;
         }
         match entry {
-            // It could be neither finished nor set aside.
             Ok(Response::Data { stat, .. }) if !is_gone && stat.num_children > 0 => {
-                self.fail(&[id], Error::NotEmpty, join(&self.entries, &name), out);
+                worker.is_orphaned = true;
+                self.skipped.insert(name);
             }
             Ok(Response::Data { data, stat }) if !is_gone => {
                 let value = data.clone().unwrap_or_default();

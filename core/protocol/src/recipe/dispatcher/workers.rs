@@ -34,8 +34,8 @@ pub(super) struct Worker {
     /// The entry's value as last read, once the worker has received it.
     pub(super) job: Option<Bytes>,
     pub(super) verdict: Option<Verdict>,
-    /// Whether its entry was deleted before it received the job, so that it drops the claim and
-    /// keeps waiting.
+    /// Whether its entry was deleted or skipped before it received the job, so that it drops the
+    /// claim and keeps waiting.
     pub(super) is_orphaned: bool,
     /// Whether the outcome of its last write is unknown.
     pub(super) is_in_doubt: bool,

@@ -22,8 +22,6 @@ pub struct Settings {
     pub zxid: Index,
     /// The value of each key.
     pub values: BTreeMap<String, Bytes>,
-    /// Whether the root exists.
-    pub(super) exists: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -147,7 +145,6 @@ impl Look {
             version: root.version,
             zxid: root.mzxid,
             values,
-            exists: true,
         })
     }
 }

@@ -516,7 +516,7 @@ impl Client {
         let Some(mut pool) = self.pool.take() else {
             return Ok(());
         };
-        let verdict = act(&mut *pool);
+        let verdict = act(&mut *pool).and_then(|()| pool.deliver());
         pool.send_requests(&mut |request| {
             inputs.push_back(self.new_recipe_call(request));
             self.last_call

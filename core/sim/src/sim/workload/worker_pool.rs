@@ -11,15 +11,15 @@ use core::mem;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use bytes::Bytes;
-use otterkeeper_node::internal::{self, Dispatcher, JobEvent};
+use otterkeeper_node::internal::{self, Dispatcher, JobEvent, Router, RouterOutput};
 
 use crate::base::id::Index;
 use crate::client::Event;
 use crate::config::Flaw;
 use crate::recipe::lock::{Kind, Lock, LockEvent};
 use crate::recipe::queue::{Producer, ProducerEvent};
-use crate::recipe::{Out, Recipe};
-use crate::request::{Error, Request};
+use crate::recipe::{Out, Recipe, Runner, RunnerOutput};
+use crate::request::{Acl, Error, Request};
 use crate::sim::Property;
 use crate::sim::verify::oracle::{Verdict, broken};
 
@@ -50,6 +50,54 @@ enum Who {
     Producer(usize),
 }
 
+impl Who {
+    const fn id(self) -> u64 {
+        match self {
+            Self::Dispatcher(place) => 3 * place as u64,
+            Self::Contender(place) => 3 * place as u64 + 1,
+            Self::Producer(place) => 3 * place as u64 + 2,
+        }
+    }
+
+    const fn of(id: u64) -> Self {
+        let place = (id / 3) as usize;
+        match id % 3 {
+            0 => Self::Dispatcher(place),
+            1 => Self::Contender(place),
+            _ => Self::Producer(place),
+        }
+    }
+}
+
+/// The router, and what it wants done.
+#[derive(Clone, Default)]
+struct Routing {
+    router: Router,
+    due: RouterOutput,
+}
+
+impl Routing {
+    fn add<R: Recipe>(&mut self, who: Who, recipe: R) -> Runner<R> {
+        self.router.add(who.id(), recipe.watched_paths());
+        Runner::new(recipe, [Acl::open()].into())
+    }
+
+    /// Calls a runner, passes on its requests, and returns its events.
+    fn run<R: Recipe>(
+        &mut self,
+        who: Who,
+        runner: &mut Runner<R>,
+        act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Event>),
+    ) -> Vec<R::Event> {
+        let mut out = RunnerOutput::default();
+        act(runner, &mut out);
+        for call in out.requests {
+            self.router.call(who.id(), call, &mut self.due);
+        }
+        out.events
+    }
+}
+
 /// What a worker pool consists of.
 pub(crate) struct Shape<'a> {
     /// Tells this worker pool's znodes and values from those of others.
@@ -63,7 +111,7 @@ pub(crate) struct Shape<'a> {
 
 #[derive(Clone)]
 struct Supplier {
-    producer: Producer,
+    producer: Runner<Producer>,
     queue: &'static str,
     unanswered: VecDeque<Bytes>,
 }
@@ -78,12 +126,12 @@ struct Job {
 #[derive(Clone, Default)]
 pub(crate) struct WorkerPool {
     id: u8,
-    dispatchers: Vec<Dispatcher>,
-    contenders: Vec<Lock>,
+    dispatchers: Vec<Runner<Dispatcher>>,
+    contenders: Vec<Runner<Lock>>,
     suppliers: Vec<Supplier>,
-    /// The requests that are yet to be sent, and the sender of each open call.
-    requests: Vec<(Who, Request)>,
-    callers: BTreeMap<u64, Who>,
+    routing: Routing,
+    /// The router's ID of each open call.
+    calls: BTreeMap<u64, u64>,
     /// The workers that have not started or have failed, each with its dispatcher.
     resting: Vec<(usize, u64)>,
     /// The jobs that have no verdict yet.
@@ -106,27 +154,30 @@ impl WorkerPool {
     /// Makes the recipes of a client that is about to connect.
     pub(crate) fn new(shape: &Shape<'_>, flaw: Option<Flaw>) -> Self {
         let unique = |place: usize| u128::from(shape.id) << 96 | (place as u128) << 64;
-        let dispatcher = |place| {
+        let mut routing = Routing::default();
+        let dispatchers = Vec::from_iter((0..shape.dispatchers).map(|place| {
             let looks_alike = Flaw::WritesOutrunReplies.is(flaw);
             let mut dispatcher = Dispatcher::new(JOBS, if looks_alike { 0 } else { unique(place) });
             dispatcher.omits_receipts = Flaw::VerdictByName.is(flaw);
-            dispatcher
-        };
-        let lock = |place: usize| {
+            routing.add(Who::Dispatcher(place), dispatcher)
+        }));
+        let contenders = Vec::from_iter((0..CONTENDERS).map(|place| {
             let (kind, limit) = DEMANDS[place];
-            Lock::new(LOCK, kind, unique(place), Bytes::new()).limit(limit)
-        };
-        let supplier = |queue: &&'static str| Supplier {
-            producer: Producer::new(queue),
+            let lock = Lock::new(LOCK, kind, unique(place), Bytes::new()).limit(limit);
+            routing.add(Who::Contender(place), lock)
+        }));
+        let supplier = |(place, queue): (usize, &&'static str)| Supplier {
+            producer: routing.add(Who::Producer(place), Producer::new(queue)),
             queue,
             unanswered: VecDeque::new(),
         };
         let workers = |place| (0..shape.workers).map(move |id| (place, id));
         Self {
             id: shape.id,
-            dispatchers: (0..shape.dispatchers).map(dispatcher).collect(),
-            contenders: (0..CONTENDERS).map(lock).collect(),
-            suppliers: shape.producers.iter().map(supplier).collect(),
+            dispatchers,
+            contenders,
+            suppliers: shape.producers.iter().enumerate().map(supplier).collect(),
+            routing,
             resting: (0..shape.dispatchers).flat_map(workers).collect(),
             ..Self::default()
         }
@@ -184,8 +235,8 @@ impl WorkerPool {
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.dispatchers.iter().all(Dispatcher::is_done)
-            && self.contenders.iter().all(Lock::is_idle)
+        self.dispatchers.iter().all(|runner| runner.recipe().is_done())
+            && self.contenders.iter().all(|runner| runner.recipe().is_idle())
     }
 
     /// Has every producer put `count` increasing values.
@@ -198,7 +249,9 @@ impl WorkerPool {
             );
             self.suppliers[place].unanswered.extend(values.clone());
             let values = values.into_iter().map(|value| (100, value));
-            self.produce(place, |producer, out| producer.put_all(values, out));
+            self.produce(place, |runner, out| {
+                runner.send(|producer, out| producer.put_all(values, out), out)
+            });
         }
         Ok(())
     }
@@ -209,27 +262,23 @@ impl WorkerPool {
             .any(|supplier| !supplier.unanswered.is_empty())
     }
 
-    fn route(&mut self, event: &Event) -> Verdict {
-        if let Event::Done { id, .. } = event {
-            let caller = self.callers.remove(id);
-            return caller.map_or(Ok(()), |who| self.tell(who, event));
+    fn route(&mut self, event: &Event) {
+        let mut event = event.clone();
+        if let Event::Done { id, .. } = &mut event {
+            let Some(call) = self.calls.remove(id) else {
+                return;
+            };
+            *id = call;
         }
-        let dispatchers = (0..self.dispatchers.len()).map(Who::Dispatcher);
-        let producers = (0..self.suppliers.len()).map(Who::Producer);
-        let mut all = dispatchers
-            .chain(producers)
-            .chain((0..CONTENDERS).map(Who::Contender));
-        all.try_for_each(|who| self.tell(who, event))
+        self.routing.router.handle(event, &mut self.routing.due);
     }
 
     fn tell(&mut self, who: Who, event: &Event) -> Verdict {
         match who {
-            Who::Dispatcher(place) => {
-                self.dispatch(place, |dispatcher, out| dispatcher.handle(event, out))
-            }
-            Who::Contender(place) => self.contend(place, |lock, out| lock.handle(event, out)),
+            Who::Dispatcher(place) => self.run_dispatcher(place, |runner, out| runner.handle(event, out)),
+            Who::Contender(place) => self.run_contender(place, |runner, out| runner.handle(event, out)),
             Who::Producer(place) => {
-                self.produce(place, |producer, out| producer.handle(event, out));
+                self.produce(place, |runner, out| runner.handle(event, out));
                 Ok(())
             }
         }
@@ -238,10 +287,18 @@ impl WorkerPool {
     fn dispatch(
         &mut self,
         place: usize,
-        act: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
+        command: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
     ) -> Verdict {
-        let who = Who::Dispatcher(place);
-        for (id, event) in run(&mut self.dispatchers[place], act, who, &mut self.requests) {
+        self.run_dispatcher(place, |runner, out| runner.send(command, out))
+    }
+
+    fn run_dispatcher(
+        &mut self,
+        place: usize,
+        act: impl FnOnce(&mut Runner<Dispatcher>, &mut RunnerOutput<(u64, JobEvent)>),
+    ) -> Verdict {
+        let (who, mut returning) = (Who::Dispatcher(place), Vec::new());
+        for (id, event) in self.routing.run(who, &mut self.dispatchers[place], act) {
             match event {
                 JobEvent::Taken {
                     name: entry,
@@ -267,28 +324,33 @@ impl WorkerPool {
                 JobEvent::Done | JobEvent::Lost => {
                     self.jobs.remove(&(place, id));
                     self.jobs_done += u64::from(event == JobEvent::Done);
-                    if !self.is_ending {
-                        self.dispatchers[place].take(id, "worker");
-                    }
+                    returning.extend((!self.is_ending).then_some(id));
                 }
             }
         }
-        run(
-            &mut self.dispatchers[place],
-            Dispatcher::flush,
-            who,
-            &mut self.requests,
-        );
+        let command = |dispatcher: &mut Dispatcher, out: &mut Out<_>| {
+            for id in returning {
+                dispatcher.take(id, "worker");
+            }
+            dispatcher.flush(out);
+        };
+        let runner = &mut self.dispatchers[place];
+        self.routing
+            .run(who, runner, |runner, out| runner.send(command, out));
         Ok(())
     }
 
-    fn contend(
+    fn contend(&mut self, place: usize, command: fn(&mut Lock, &mut Out<LockEvent>)) -> Verdict {
+        self.run_contender(place, |runner, out| runner.send(command, out))
+    }
+
+    fn run_contender(
         &mut self,
         place: usize,
-        act: impl FnOnce(&mut Lock, &mut Out<LockEvent>),
+        act: impl FnOnce(&mut Runner<Lock>, &mut RunnerOutput<LockEvent>),
     ) -> Verdict {
         let who = Who::Contender(place);
-        for event in run(&mut self.contenders[place], act, who, &mut self.requests) {
+        for event in self.routing.run(who, &mut self.contenders[place], act) {
             match event {
                 LockEvent::Acquired { token } => {
                     if !may_share(DEMANDS[place], self.holders().map(|(demand, _)| demand)) {
@@ -302,12 +364,7 @@ impl WorkerPool {
                 LockEvent::Lost | LockEvent::Released => {
                     self.holders.remove(&place);
                     if !self.is_ending {
-                        run(
-                            &mut self.contenders[place],
-                            Lock::acquire,
-                            who,
-                            &mut self.requests,
-                        );
+                        self.contend(place, Lock::acquire)?;
                     }
                 }
             }
@@ -315,9 +372,13 @@ impl WorkerPool {
         Ok(())
     }
 
-    fn produce(&mut self, place: usize, act: impl FnOnce(&mut Producer, &mut Out<ProducerEvent>)) {
+    fn produce(
+        &mut self,
+        place: usize,
+        act: impl FnOnce(&mut Runner<Producer>, &mut RunnerOutput<ProducerEvent>),
+    ) {
         let (who, supplier) = (Who::Producer(place), &mut self.suppliers[place]);
-        for event in run(&mut supplier.producer, act, who, &mut self.requests) {
+        for event in self.routing.run(who, &mut supplier.producer, act) {
             if let (Some(value), ProducerEvent::Stored { .. }) =
                 (supplier.unanswered.pop_front(), event)
             {
@@ -343,6 +404,8 @@ pub(crate) trait HostedPool: Send + Sync + UnwindSafe + RefUnwindSafe {
     fn get(&self) -> &WorkerPool;
     fn get_mut(&mut self) -> &mut WorkerPool;
     fn handle(&mut self, event: &Event) -> Verdict;
+    /// Gives the recipes the events that the router has for them.
+    fn deliver(&mut self) -> Verdict;
     /// Passes on the requests that are yet to be sent. `send` returns the ID of the call.
     fn send_requests(&mut self, send: &mut dyn FnMut(Request) -> u64);
     fn boxed_clone(&self) -> Box<dyn HostedPool>;
@@ -358,12 +421,22 @@ impl HostedPool for WorkerPool {
     }
 
     fn handle(&mut self, event: &Event) -> Verdict {
-        self.route(event)
+        self.route(event);
+        self.deliver()
+    }
+
+    fn deliver(&mut self) -> Verdict {
+        while !self.routing.due.events.is_empty() {
+            for (id, event) in mem::take(&mut self.routing.due.events) {
+                self.tell(Who::of(id), &event)?;
+            }
+        }
+        Ok(())
     }
 
     fn send_requests(&mut self, send: &mut dyn FnMut(Request) -> u64) {
-        for (who, request) in self.requests.drain(..) {
-            self.callers.insert(send(request), who);
+        for (call, request) in self.routing.due.requests.drain(..) {
+            self.calls.insert(send(request), call);
         }
     }
 
@@ -383,17 +456,4 @@ pub(crate) fn may_share(own: Demand, others: impl Iterator<Item = Demand>) -> bo
     let all = Vec::from_iter(others.chain([own]));
     all.iter().all(|(kind, _)| *kind == Kind::Read)
         || all.iter().all(|(_, limit)| all.len() <= *limit as usize)
-}
-
-/// Calls a recipe, queues its requests, and returns its events.
-fn run<R: Recipe>(
-    recipe: &mut R,
-    act: impl FnOnce(&mut R, &mut Out<R::Event>),
-    who: Who,
-    requests: &mut Vec<(Who, Request)>,
-) -> Vec<R::Event> {
-    let mut out = Out::default();
-    act(recipe, &mut out);
-    requests.extend(out.requests.into_iter().map(|request| (who, request)));
-    out.events
 }

@@ -1,11 +1,12 @@
 //! The messages between `otterkeeper` and the guardian of its job, as lines of JSON.
 
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::os::unix::net::UnixStream;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 
 /// A time that never comes.
 pub(super) const NEVER: u64 = u64::MAX;
@@ -18,6 +19,14 @@ pub(super) struct Schedule {
     pub(super) kill_at: u64,
     /// Microseconds from SIGTERM to SIGKILL if `otterkeeper` dies.
     pub(super) grace: u64,
+}
+
+/// The first message to a guardian.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Start {
+    pub(super) program: OsString,
+    pub(super) arguments: Vec<OsString>,
+    pub(super) schedule: Schedule,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -51,6 +60,14 @@ impl Channel {
             writer: socket.try_clone()?,
             reader: BufReader::new(tokio::net::UnixStream::from_std(socket)?).lines(),
         })
+    }
+
+    /// Waits while the socket is full, because a command line may be longer than its buffer.
+    pub(super) async fn start(&mut self, start: &Start) {
+        if let Ok(line) = serde_json::to_string(start) {
+            let socket = self.reader.get_mut().get_mut();
+            let _ = socket.write_all((line + "\n").as_bytes()).await;
+        }
     }
 
     /// Never blocks. If the other end is gone, [`Channel::receive`] reports that.

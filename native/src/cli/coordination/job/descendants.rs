@@ -86,13 +86,15 @@ pub(super) fn reap(mut on_end: impl FnMut(i32, i32)) -> bool {
 }
 
 /// Finds the processes of a command.
-#[expect(dead_code, reason = "each system needs only some of the fields")]
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(super) struct Descendants {
     ancestor: i32,
     /// Processes below the ancestor that do not belong to the command. Their descendants are
     /// excluded too.
     strangers: BTreeSet<i32>,
     command: i32,
+    /// Whether that PID is certainly still the command's.
+    is_running: bool,
 }
 
 impl Descendants {
@@ -101,7 +103,12 @@ impl Descendants {
             ancestor: guardian.cast_signed(),
             strangers: BTreeSet::new(),
             command,
+            is_running: command != 0,
         }
+    }
+
+    pub(super) const fn command_ended(&mut self) {
+        self.is_running = false;
     }
 
     /// The processes below this one, such as the `tee` of `otterkeeper ... > >(tee log)`.
@@ -117,6 +124,7 @@ impl Descendants {
     /// process has adopted its orphans.
     pub(super) fn adopt(&mut self, strangers: BTreeSet<i32>) {
         (self.ancestor, self.strangers) = (std::process::id().cast_signed(), strangers);
+        self.is_running = false;
     }
 
     /// The command's processes, parents first. Daemons are those that have left our session.
@@ -131,12 +139,30 @@ impl Descendants {
             }
         }
         let mut found = children.remove(&self.ancestor).unwrap_or_default();
+        found.extend(self.hidden(found.is_empty()).filter(|_| with_daemons));
         let mut next = 0;
         while let Some(parent) = found.get(next) {
             found.extend(children.remove(&parent.id).unwrap_or_default());
             next += 1;
         }
         found
+    }
+
+    /// A child of the ancestor that `/proc` does not show, as with `hidepid`: the command, or else
+    /// one orphan at a time. What they have started becomes an orphan when they end.
+    #[cfg(target_os = "linux")]
+    fn hidden(&self, is_none_visible: bool) -> Option<Process> {
+        let id = if self.is_running {
+            self.command
+        } else if is_none_visible && self.ancestor == std::process::id().cast_signed() {
+            linux::find_child(self.command, &self.strangers)?
+        } else {
+            return None;
+        };
+        let stat = procfs::process::Process::new(id).and_then(|process| process.stat());
+        let group = nix::unistd::getpgid(Some(Pid::from_raw(id))).ok()?;
+        let state = State::Other;
+        stat.is_err().then_some(Process { id, state, group })
     }
 
     #[cfg(not(target_os = "linux"))]
@@ -166,10 +192,29 @@ impl Descendants {
 
 #[cfg(target_os = "linux")]
 mod linux {
+    use std::collections::BTreeSet;
+
+    use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
     use nix::unistd::{Pid, getsid};
     use procfs::process::Stat;
 
     use super::{Process, State};
+
+    /// The kernel's highest limit on PIDs.
+    const PID_LIMIT: i32 = 1 << 22;
+
+    /// Asks the kernel for one PID after another whether it is a child of this process. Not every
+    /// kernel has `/proc/PID/task/TID/children`. PIDs are handed out in a cycle, so a child usually
+    /// comes soon after `first`.
+    pub(super) fn find_child(first: i32, strangers: &BTreeSet<i32>) -> Option<i32> {
+        let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
+        if waitid(Id::All, flags) != Ok(WaitStatus::StillAlive) {
+            return None;
+        }
+        (first.max(1)..PID_LIMIT).chain(1..first).find(|id| {
+            waitid(Id::Pid(Pid::from_raw(*id)), flags).is_ok() && !strangers.contains(id)
+        })
+    }
 
     pub(super) fn is_daemon(stat: &Stat) -> bool {
         getsid(None) != Ok(Pid::from_raw(stat.session))

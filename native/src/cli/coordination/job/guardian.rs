@@ -5,7 +5,7 @@
 use core::ffi::CStr;
 use core::time::Duration;
 use std::env;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::ffi::OsStrExt;
@@ -21,21 +21,23 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 use super::POLL;
-use super::channel::{Channel, NEVER, Order, Report, Schedule};
+use super::channel::{Channel, NEVER, Order, Report, Schedule, Start};
 use super::descendants::{self, Descendants};
-use crate::cli::args::secrets::hide_secrets;
 use crate::cli::console::signals::end_with_parent;
 
 /// Its name in the list of processes, which `pkill otterkeeper` must not match.
 const NAME: &CStr = c"job-guardian";
+/// Its only argument. Any other program, such as the dynamic loader, refuses it.
+const ROLE: &str = "--job-guardian";
 /// The variable with the descriptor of its socket.
 const SOCKET: &str = "_OTTERKEEPER_GUARDIAN_SOCKET";
 /// Timers stop while the machine sleeps, but a lease does not.
 const LONGEST_SLEEP: Duration = Duration::from_millis(200);
 
-/// The command that starts a guardian for this command line. The guarded command inherits its
-/// environment and streams.
-pub(crate) fn command(words: &[OsString]) -> Command {
+/// The command that starts a guardian with its end of a socket. The guarded command inherits its
+/// environment and streams. Its words follow on the socket, because a kill by the job's name must
+/// not hit the guardian.
+pub(super) fn command(socket: &UnixStream) -> io::Result<Command> {
     // Linux keeps this link valid when an upgrade replaces the file.
     let program = if cfg!(target_os = "linux") {
         "/proc/self/exe".into()
@@ -43,18 +45,13 @@ pub(crate) fn command(words: &[OsString]) -> Command {
         env::current_exe().unwrap_or_default()
     };
     let mut command = Command::new(program);
-    command.arg0(OsStr::from_bytes(NAME.to_bytes())).args(words);
+    command.arg0(OsStr::from_bytes(NAME.to_bytes())).arg(ROLE);
     // A stopped guardian would have no shell to continue it.
     let stops = [Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
     prepare(&mut command, SigSet::from_iter(stops));
-    command
-}
-
-/// Lets a guardian inherit its end of a socket.
-pub(super) fn pass_socket(command: &mut Command, socket: &UnixStream) -> io::Result<()> {
     fcntl(socket, FcntlArg::F_SETFD(FdFlag::empty()))?;
     command.env(SOCKET, socket.as_raw_fd().to_string());
-    Ok(())
+    Ok(command)
 }
 
 fn prepare(command: &mut Command, blocked: SigSet) {
@@ -66,27 +63,29 @@ fn prepare(command: &mut Command, blocked: SigSet) {
 
 /// Does a guardian's work, if this process was started as one.
 pub(crate) fn run_if_chosen() -> Option<ExitCode> {
-    let mut words = env::args_os();
-    words
-        .next()
-        .filter(|name| name.as_bytes() == NAME.to_bytes())?;
+    env::args_os().nth(1).filter(|word| word == ROLE)?;
     // SAFETY: the parent has opened this descriptor for this purpose alone.
     let socket = unsafe { UnixStream::from_raw_fd(env::var(SOCKET).ok()?.parse().ok()?) };
-    let mut command = Command::new(words.next()?);
-    command.args(words).env_remove(SOCKET);
     let runtime = tokio::runtime::LocalRuntime::new();
     // The parent notices a failure, and kills what is left.
-    let outcome = runtime.and_then(|runtime| runtime.block_on(guard(socket, command)));
+    let outcome = runtime.and_then(|runtime| runtime.block_on(guard(socket)));
     Some(outcome.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS))
 }
 
-async fn guard(socket: UnixStream, command: Command) -> io::Result<()> {
+async fn guard(socket: UnixStream) -> io::Result<()> {
     fcntl(&socket, FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))?;
     let mut channel = Channel::new(socket)?;
     let mut deaths = signal(SignalKind::child())?;
-    let Some(Order::Follow(schedule)) = channel.receive().await else {
+    let Some(Start {
+        program,
+        arguments,
+        schedule,
+    }) = channel.receive().await
+    else {
         return Ok(());
     };
+    let mut command = Command::new(program);
+    command.args(arguments).env_remove(SOCKET);
     if schedule.terminate_at <= steady_time() {
         channel.send(&Report::Terminating);
         return Ok(());
@@ -100,7 +99,6 @@ async fn guard(socket: UnixStream, command: Command) -> io::Result<()> {
         }
     };
     channel.send(&Report::Started(id));
-    hide_secrets();
     let mut guardian = Guardian {
         channel,
         has_parent: true,
@@ -160,6 +158,7 @@ impl Guardian {
         let has_children = descendants::reap(|id, status| {
             if id == self.command {
                 self.status.get_or_insert(status);
+                self.processes.command_ended();
             }
         });
         let Some(status) = self.status else {

@@ -17,7 +17,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::signal::unix::{self, SignalKind};
 use tokio::time::{Instant, sleep};
 
-use super::channel::{Channel, NEVER, Order, Report, Schedule};
+use super::channel::{Channel, NEVER, Order, Report, Schedule, Start};
 use super::descendants::{self, Descendants, Process};
 use super::job_control::{JobControl, Progress};
 use super::{Ending, Hold, JobOptions, POLL, guardian};
@@ -64,7 +64,7 @@ impl Job {
     /// Starts a [guardian](guardian::command) and its command. Without `input`, the command
     /// inherits our standard input.
     pub(super) async fn start(
-        mut command: Command,
+        command: Command,
         input: Option<Bytes>,
         options: JobOptions,
         hold: Option<Hold>,
@@ -77,11 +77,18 @@ impl Job {
         descendants::adopt_orphans();
         let (ours, theirs) = UnixStream::pair()?;
         let (mut channel, schedule) = (Channel::new(ours)?, schedule(options, hold.as_ref(), None));
-        channel.send(&Order::Follow(schedule));
-        guardian::pass_socket(&mut command, &theirs)?;
-        let guardian = spawn(command, input)
+        let mut guardian = guardian::command(&theirs)?;
+        let variables = command.get_envs();
+        guardian.envs(variables.filter_map(|(name, value)| Some((name, value?))));
+        let guardian = spawn(guardian, input)
             .map_err(|error| io::Error::other(format!("its guardian did not start: {error}")))?;
         drop(theirs);
+        let start = Start {
+            program: command.get_program().to_owned(),
+            arguments: command.get_args().map(ToOwned::to_owned).collect(),
+            schedule,
+        };
+        channel.start(&start).await;
         let first = channel.receive().await;
         let id = match first {
             Some(Report::Started(id)) => id,
@@ -145,6 +152,7 @@ impl Job {
         while !self.processes.list(true).is_empty() {
             self.processes.send(Signal::SIGKILL);
             sleep(POLL).await;
+            descendants::reap(|_, _| ());
         }
         descendants::reap(|_, _| ());
         if signals.has_interrupt() {
@@ -182,6 +190,7 @@ impl Job {
             self.signalled(sender);
         }
         self.status = Some(status);
+        self.processes.command_ended();
         self.report_at = Some(Instant::now() + SILENCE);
         // After a crash or Ctrl-C, what the command has left is not worth waiting for.
         if status.signal().is_some() || signals.has_arrived() {
@@ -262,7 +271,8 @@ impl Job {
             let left = Vec::from_iter(self.left.iter().map(ToString::to_string)).join(", ");
             errln!("the command has exited; waiting for the processes it started: {left}");
         }
-        !self.left.is_empty()
+        // If the guardian has children that `/proc` hides, it reports their end.
+        !self.left.is_empty() || cfg!(target_os = "linux") && self.processes.list(true).is_empty()
     }
 
     fn ending(&self, status: ExitStatus, signals: &mut Signals) -> Ending {

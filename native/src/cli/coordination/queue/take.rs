@@ -70,7 +70,8 @@ pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }
         let lease = (!args.warn).then(|| entry.lease());
         if let Err(undone) = work(&args.command, args.job, lease, &mut entry, &mut signals).await {
-            let outcome = put_back(entry, args.set_aside && undone.has_failed).await?;
+            let is_to_blame = undone.has_failed && !entry.has_seen_outage();
+            let outcome = put_back(entry, args.set_aside && is_to_blame).await?;
             let program = args.command[0].to_string_lossy();
             print_error(&format!("{program}: {}; the entry {outcome}", undone.why));
             return Err(undone.failure);

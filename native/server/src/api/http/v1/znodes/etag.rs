@@ -154,7 +154,7 @@ impl Condition {
         }
     }
 
-    /// Whether the write may only create the znode. `If-Match` asks for that with the ETag of a 404.
+    /// Whether the write may only create the znode. `If-Match` asks for that with a 404's ETag.
     pub(super) async fn demands_absence(
         &self,
         visit: &mut Visit,
