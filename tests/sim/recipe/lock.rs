@@ -330,7 +330,8 @@ fn one_watch_fires_for_each_release() {
         world.run(Span::from_ms(500));
         let watches = world.heard.iter();
         // The holder watches its own znode too.
-        let watches = watches.filter(|(client, event)| *client != holder && matches!(event, ClientEvent::Watch(_)));
+        let watches = watches
+            .filter(|(client, event)| *client != holder && matches!(event, ClientEvent::Watch(_)));
         let expected = usize::from(holder.0 < CLIENTS);
         assert_eq!(watches.count(), expected, "after {holder:?}");
     }

@@ -399,7 +399,10 @@ pub fn result_of(reply: &Reply) -> Result<&Response, Error> {
     match failed_op(reply) {
         Some((_, error)) => Err(error),
         None if let Ok(Response::Multi(results)) = &reply.result
-            && let [Ok(Response::Checked), Ok(created @ Response::Created { .. })] = &results[..] =>
+            && let [
+                Ok(Response::Checked),
+                Ok(created @ Response::Created { .. }),
+            ] = &results[..] =>
         {
             Ok(created)
         }

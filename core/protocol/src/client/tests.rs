@@ -535,7 +535,12 @@ fn a_resent_read_never_sees_a_later_write() {
         for (tag, _) in bench.sent() {
             bench.answer(tag, 11, Err(Error::NoNode));
         }
-        let unknown = Vec::from_iter(bench.outcomes().iter().map(|outcome| *outcome == Outcome::Unknown));
+        let unknown = Vec::from_iter(
+            bench
+                .outcomes()
+                .iter()
+                .map(|outcome| *outcome == Outcome::Unknown),
+        );
         assert_eq!(unknown, [is_changed, false, false], "{request:?}");
     }
 }

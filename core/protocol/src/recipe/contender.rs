@@ -98,7 +98,8 @@ pub fn holds(names: &[String], name: &str) -> bool {
     let is_turn = name.contains(TURN);
     Contender::parse(name, is_turn).is_some_and(|own| {
         let all = in_order(names, is_turn, own.number);
-        let before = Vec::from_iter(all.take_while(|other| other.number.wrapping_sub(own.number) < 0));
+        let before =
+            Vec::from_iter(all.take_while(|other| other.number.wrapping_sub(own.number) < 0));
         blockers(&own, before.iter().rev()).is_empty()
     })
 }

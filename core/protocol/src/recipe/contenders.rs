@@ -237,7 +237,10 @@ impl Contenders {
                 self.checked(&names, results, out);
             }
             // The list will show what the check could not.
-            _ => self.entries.iter_mut().for_each(|entry| entry.is_listed = false),
+            _ => self
+                .entries
+                .iter_mut()
+                .for_each(|entry| entry.is_listed = false),
         }
     }
 
@@ -310,7 +313,10 @@ impl Contenders {
         if self.entries[first].waiter.is_some_and(|first| !first.waits) {
             // It leaves, so its blockers need no watch.
             for index in first..self.entries.len() {
-                if self.entries[index].waiter.is_some_and(|waiter| !waiter.waits) {
+                if self.entries[index]
+                    .waiter
+                    .is_some_and(|waiter| !waiter.waits)
+                {
                     self.report_blocked(index, out);
                 }
             }
@@ -350,7 +356,8 @@ impl Contenders {
     fn settle(&mut self, out: &mut ContendersOutput) {
         self.step = Step::Blocked;
         let first = mem::replace(&mut self.first_new, i32::MAX);
-        let start = (self.entries).partition_point(|entry| self.rank(entry.contender.number) < first);
+        let start =
+            (self.entries).partition_point(|entry| self.rank(entry.contender.number) < first);
         for index in start..self.entries.len() {
             self.report_blocked(index, out);
         }

@@ -95,7 +95,9 @@ impl Scenario for Parties {
                 }
                 DoubleBarrierEvent::Left => {
                     // The others do not wait for a party whose znode was deleted or has expired.
-                    let is_inside = |client: &Client<_>| !client.has_expired && has_znode(client) && is_holding(client.recipe());
+                    let is_inside = |client: &Client<_>| {
+                        !client.has_expired && has_znode(client) && is_holding(client.recipe())
+                    };
                     assert!(!self.clients.iter().any(is_inside), "it leaves too early");
                     self.left += 1;
                 }

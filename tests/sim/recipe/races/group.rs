@@ -44,7 +44,10 @@ impl Scenario for Members {
                 assert!(znode.is_some(), "a member has not noticed its loss");
             }
         }
-        if let Some(sender) = step.sender.filter(|sender| !self.clients[*sender].has_expired) {
+        if let Some(sender) = step
+            .sender
+            .filter(|sender| !self.clients[*sender].has_expired)
+        {
             let session = self.clients[sender].session;
             for znode in step.deleted().filter(|znode| !znode.is_persistent()) {
                 assert_eq!(znode.stat.ephemeral_owner, session);

@@ -235,8 +235,13 @@ impl WorkerPool {
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.dispatchers.iter().all(|runner| runner.recipe().is_done())
-            && self.contenders.iter().all(|runner| runner.recipe().is_idle())
+        self.dispatchers
+            .iter()
+            .all(|runner| runner.recipe().is_done())
+            && self
+                .contenders
+                .iter()
+                .all(|runner| runner.recipe().is_idle())
     }
 
     /// Has every producer put `count` increasing values.
@@ -275,8 +280,12 @@ impl WorkerPool {
 
     fn tell(&mut self, who: Who, event: &Event) -> Verdict {
         match who {
-            Who::Dispatcher(place) => self.run_dispatcher(place, |runner, out| runner.handle(event, out)),
-            Who::Contender(place) => self.run_contender(place, |runner, out| runner.handle(event, out)),
+            Who::Dispatcher(place) => {
+                self.run_dispatcher(place, |runner, out| runner.handle(event, out))
+            }
+            Who::Contender(place) => {
+                self.run_contender(place, |runner, out| runner.handle(event, out))
+            }
             Who::Producer(place) => {
                 self.produce(place, |runner, out| runner.handle(event, out));
                 Ok(())
