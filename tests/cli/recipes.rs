@@ -305,14 +305,19 @@ fn children_of_a_key_or_an_entry_are_not_blamed_on_its_parent() {
         complaint.contains("a key that the update removes") && !complaint.contains("deleteall"),
         "{complaint}"
     );
-    for (queue, command) in [("a", "queue take a"), ("b/failed", "queue retry b")] {
+    let put_with_child = |queue| {
         let name = run(&format!("queue put --quiet /queues/{queue} job"));
         let entry = format!("/queues/{queue}/entries/{name}");
         run(&format!("create {entry}/note"));
-        let complaint = run(command);
-        let advice = format!("`deleteall {entry}`");
-        assert!(complaint.contains(&advice), "{complaint}");
-    }
+        entry
+    };
+    let advice = format!("`deleteall {}`", put_with_child("b/failed"));
+    let complaint = run("queue retry b");
+    assert!(complaint.contains(&advice), "{complaint}");
+    put_with_child("a");
+    run("queue put a next");
+    assert_eq!(run("queue take a --wait 0"), "next");
+    assert!(run("queue take a --wait 0").ends_with("has no entries"));
 }
 
 #[test]

@@ -109,7 +109,7 @@ pub(super) fn explore<S: Scenario>(
             resumed: false,
         });
     }
-    let mut start = State {
+    let start = State {
         tree: Rc::new(server.tree()),
         server,
         scenario,
@@ -118,12 +118,16 @@ pub(super) fn explore<S: Scenario>(
     };
     let mut explorer = Explorer {
         max_edits: edits,
+        has_faults: false,
         visited: BTreeMap::new(),
         unseen: expected.into(),
         schedule: Vec::new(),
     };
-    let schedules = explorer.visit(&mut start);
-    println!("{} states, {schedules} schedules", explorer.visited.len());
+    explorer.search(&start);
+    if S::HAS_FAULTS {
+        (explorer.max_edits, explorer.has_faults) = (0, true);
+        explorer.search(&start);
+    }
     let unseen = &explorer.unseen;
     assert!(unseen.is_empty(), "no schedule has {unseen:?}");
 }
@@ -167,8 +171,10 @@ impl<S: Scenario> State<S> {
     }
 
     fn faults(&mut self) -> Vec<Move> {
-        let mut moves = Vec::new();
-        for (index, client) in self.scenario.clients().into_iter().enumerate() {
+        let (mut moves, clients) = (Vec::new(), self.scenario.clients());
+        // With three clients, the faults of all would take too long.
+        let count = if clients.len() > 2 { 1 } else { 2 };
+        for (index, client) in clients.into_iter().enumerate().take(count) {
             let has_call = !client.calls().is_empty();
             for fault in [Fault::LostReply, Fault::Expiry, Fault::Close] {
                 let is_possible = has_call || fault != Fault::LostReply;
@@ -269,6 +275,7 @@ impl<S: Scenario> State<S> {
 
 struct Explorer {
     max_edits: usize,
+    has_faults: bool,
     /// The number of schedules that continue from each state.
     visited: BTreeMap<u64, u128>,
     /// The expected words that no schedule has had so far.
@@ -278,6 +285,12 @@ struct Explorer {
 }
 
 impl Explorer {
+    fn search<S: Scenario>(&mut self, start: &State<S>) {
+        self.visited.clear();
+        let schedules = self.visit(&mut start.clone());
+        println!("{} states, {schedules} schedules", self.visited.len());
+    }
+
     /// Returns the number of schedules that continue from this state.
     fn visit<S: Scenario>(&mut self, state: &mut State<S>) -> u128 {
         assert!(self.schedule.len() < MAX_STEPS, "the recipes never finish");
@@ -288,10 +301,10 @@ impl Explorer {
         }
         let mut moves = state.client_moves();
         let mut schedules = u128::from(moves.is_empty());
-        if S::HAS_FAULTS && state.edits == 0 && !state.has_fault {
+        if self.has_faults && !state.has_fault {
             moves.extend(state.faults());
         }
-        if state.edits < self.max_edits && !state.has_fault {
+        if state.edits < self.max_edits {
             let edits = Edit::all(&state.tree, S::CHILD, S::PATHS).into_iter();
             let edits = edits.filter(|edit| state.scenario.includes(edit));
             moves.extend(edits.map(Move::Edit));

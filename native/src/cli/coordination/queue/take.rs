@@ -134,8 +134,17 @@ async fn has_free_entry(session: &Session<'_>, path: &str) -> Result<bool, Failu
     let claims = list("taken", usize::MAX).await?.into_iter();
     let others = claims.filter(|claim| claim.stat.ephemeral_owner != session.client.session());
     let taken: HashSet<String> = others.map(|claim| claim.name).collect();
-    let entries = list("entries", taken.len() + 1).await?;
-    Ok(entries.iter().any(|entry| !taken.contains(&entry.name)))
+    let mut count = taken.len() + 1;
+    loop {
+        let entries = list("entries", count).await?;
+        // Workers skip entries with children.
+        let mut jobs = entries.iter().filter(|entry| entry.stat.num_children == 0);
+        let has_free = jobs.any(|entry| !taken.contains(&entry.name));
+        if has_free || entries.len() < count {
+            return Ok(has_free);
+        }
+        count *= 2;
+    }
 }
 
 /// Prints an entry: its data as it is, or in JSON together with the fields in `about`.
