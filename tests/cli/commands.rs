@@ -401,6 +401,8 @@ fn a_shells_recipes_have_all_its_logins() {
     assert_eq!(code, Some(0), "{complaints}");
     let stat = line.run(&[&["stat", "/mail"][..], &bob].concat());
     assert!(stat.contains("dataVersion = 2"), "{stat}");
+    let (_, variables, _) = line.shell("addauth digest ann:hush\nlock a -- env\n");
+    assert!(variables.contains("OTTERKEEPER_LOCK=") && !variables.contains("hush"));
 }
 
 #[test]

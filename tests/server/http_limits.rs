@@ -248,7 +248,11 @@ fn polls_leave_room_for_writes_and_their_refusal_is_reported() {
         };
         let refused = r#"connections_closed_total{reason="too_many_waiting_requests"}"#;
         let _polls = Vec::from_iter((0..polls).map(|_| open(&cluster, &poll("5m").head())));
-        wait_until(refused, || metric(server, refused), |count| *count > Some(0));
+        wait_until(
+            refused,
+            || metric(server, refused),
+            |count| *count > Some(0),
+        );
         wait_until(
             limit,
             || send(poll("1ms")),

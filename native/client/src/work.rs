@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
+use otterkeeper_protocol::request::Error;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -252,7 +253,11 @@ async fn run<E: Display>(
         Ok(false) => report.send(&"its claim was lost before the servers confirmed its result"),
         Err(error) => report.send(error),
     }
-    is_removed.map(drop)
+    match is_removed {
+        // The entry has got a child, so it is skipped from now on.
+        Err(ClientError::Refused(Error::NotEmpty, _)) => Ok(()),
+        outcome => outcome.map(drop),
+    }
 }
 
 /// Reports once that a job goes back, even if its future is dropped.

@@ -32,7 +32,7 @@ use super::console::signals::end_by;
 use super::console::terminal::{print_error, stdout};
 
 /// The variable in which a shell passes its logins, as JSON, to the commands that it starts.
-const SHELL_LOGINS: &str = "_OTTERKEEPER_SHELL_LOGINS";
+pub(crate) const SHELL_LOGINS: &str = "_OTTERKEEPER_SHELL_LOGINS";
 
 /// The option that names the servers.
 #[derive(clap::Args)]

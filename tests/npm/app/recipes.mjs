@@ -316,3 +316,17 @@ simulated("disposing of a client closes it", async (a) => {
   await a[Symbol.asyncDispose]();
   await assert.rejects(a.get("/"), { code: "CLOSED" });
 });
+
+simulated("a waiter whose znode is deleted holds up no other of its client", async (a, b, cluster) => {
+  await b.lock("/l", async () => {
+    const stop = new AbortController();
+    const writer = a.lock("/l", assert.fail, { waitSignal: stop.signal });
+    await cluster.advance(1000);
+    const reader = a.lock("/l", () => "read", { shared: true });
+    await cluster.advance(1000);
+    await b.delete(`/l/${(await b.children("/l")).find((name) => name.includes("__lock__"))}`);
+    assert.equal(await reader, "read");
+    stop.abort();
+    await assert.rejects(writer, { name: "AbortError" });
+  }, { shared: true });
+});

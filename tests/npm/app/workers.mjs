@@ -46,6 +46,19 @@ for (const options of [{ sessionTimeout: 30_000 }, { requestTimeout: 3000 }])
     await Promise.all([a.shutdown(), working]);
   });
 
+simulated("an entry that gets a child does not end the work", async (a, b, cluster) => {
+  await fill(a, "parent", "next");
+  const done = [];
+  const handler = async ({ name, text }) => {
+    if (text === "parent") await a.create(`/q/entries/${name}/child`);
+    done.push(text);
+  };
+  const working = a.work("/q", handler, { onError: assert.ifError, onGiveBack() {} });
+  await cluster.advance(20_000);
+  assert.deepEqual([done, (await entries(b)).length], [["parent", "next"], 1]);
+  await Promise.all([a.shutdown(), working]);
+});
+
 simulated("a shutdown lets work finish its jobs, and start no more", async (a, b, cluster) => {
   await fill(a, ...times(20, String));
   let started = 0;

@@ -80,6 +80,8 @@ export async function realRuntime(
   if (ca !== undefined) {
     if (create || Platform === globalThis.WebSocket)
       throw new TypeError("ca works only in Node, and not together with webSocket");
+    if ([ca].flat().some((pem) => !ArrayBuffer.isView(pem) && !String(pem).includes("-----BEGIN")))
+      throw new TypeError("ca must be the contents of a PEM file");
     // `ws` takes TLS options where the standard has the protocols.
     create = (url) => new Platform(url, { ca } as never);
   }

@@ -93,6 +93,8 @@ export async function runWorkers(
         await queues.take(path, run, { name, signal, waitSignal: stopped });
       } catch (error) {
         if (error instanceof LostError || error instanceof OutcomeUnknownError) continue;
+        // The entry has got a child, so it is skipped from now on.
+        if (error instanceof RequestError && error.code === "NOT_EMPTY") continue;
         const isStop = isReasonOf(stopped, error) || isReasonOf(signal, error);
         if (!isStop && !(error instanceof ConnectionError)) errors.push(error);
         stop();

@@ -2,7 +2,7 @@
 //!
 //! New contenders get higher numbers, so a list has all predecessors of those in it for good, and
 //! only has to be checked for deletions. And whoever follows a blocked contender is blocked too, so
-//! only the client's first waiter needs watches.
+//! it is enough to watch the client's first waiter and those that block it.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -74,6 +74,8 @@ pub(crate) struct Contenders {
     waiters: usize,
     /// The number of the first waiter, while the watches show that it is blocked.
     blocked: Option<i32>,
+    /// Whether its own znode is watched too. It is not while no other waiter relies on it.
+    is_first_watched: bool,
     /// The lowest rank of a waiter that may not have heard yet that it is blocked.
     first_new: i32,
     /// How many more waiters than the first one the next check includes.
@@ -99,6 +101,7 @@ impl Contenders {
             entries: VecDeque::new(),
             waiters: 0,
             blocked: None,
+            is_first_watched: false,
             first_new: i32::MAX,
             batch: 0,
             step: Step::Due,
@@ -122,9 +125,10 @@ impl Contenders {
             return out.verdicts.push((waiter, Err(Error::BadArguments)));
         };
         let position = self.rank(contender.number);
-        let is_behind = self
-            .blocked
-            .is_some_and(|first| self.rank(first) < position);
+        let is_behind = self.is_first_watched
+            && self
+                .blocked
+                .is_some_and(|first| self.rank(first) < position);
         let index = self.insert(contender);
         let entry = &mut self.entries[index];
         // After the lock's path was recreated, a name in the list may be another znode's.
@@ -323,7 +327,12 @@ impl Contenders {
             return;
         }
         self.blocked = Some(self.entries[first].contender.number);
-        let blockers = blockers.iter().map(|index| &self.entries[*index]);
+        self.is_first_watched = self.waiters > 1;
+        let own = self.is_first_watched.then_some(&first);
+        let blockers = blockers
+            .iter()
+            .chain(own)
+            .map(|index| &self.entries[*index]);
         let mut count = 0;
         for Entry { contender, .. } in blockers.filter(|entry| !entry.is_watched) {
             // Unlike `Exists`, this leaves no watch if the znode is already gone.

@@ -100,6 +100,10 @@ impl<'a> Session<'a> {
         if let Some(token) = self.added.iter().rfind(|auth| auth.scheme == "token") {
             access.admin_token = Some(token.proof.clone());
         }
+        // A user's own command, which follows `--`, would inherit the token.
+        if command.get_args().any(|word| word == "--") {
+            access.admin_token = None;
+        }
         access.pass_to(command);
         let logins = serde_json::json!(Vec::from_iter(self.logins()));
         command

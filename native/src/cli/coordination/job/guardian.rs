@@ -24,6 +24,7 @@ use super::POLL;
 use super::channel::{Channel, NEVER, Order, Report, Schedule, Start};
 use super::descendants::{self, Descendants};
 use crate::cli::console::signals::end_with_parent;
+use crate::cli::remote::SHELL_LOGINS;
 
 /// Its name in the list of processes, which `pkill otterkeeper` must not match.
 const NAME: &CStr = c"job-guardian";
@@ -50,6 +51,7 @@ pub(super) fn command(socket: &UnixStream) -> io::Result<Command> {
     let stops = [Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
     prepare(&mut command, SigSet::from_iter(stops));
     fcntl(socket, FcntlArg::F_SETFD(FdFlag::empty()))?;
+    command.env_remove(SHELL_LOGINS);
     command.env(SOCKET, socket.as_raw_fd().to_string());
     Ok(command)
 }
