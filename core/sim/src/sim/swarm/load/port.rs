@@ -217,7 +217,7 @@ impl Port {
                 };
                 let is_long = deferred.is_long();
                 let (reply, cause) = deferred.reply_with_cause();
-                let work = sizes_of(reply).1;
+                let work = sizes_of(&reply).1;
                 let output = NodeOutput::Reply {
                     conn,
                     tag,
