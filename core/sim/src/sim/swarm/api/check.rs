@@ -86,7 +86,7 @@ impl Check {
             session,
             is_read_only,
             replays,
-            watches: Watches::new(user, replays, zxid),
+            watches: Watches::new(user, replays, session == SessionId(0), zxid),
             received: Vec::new(),
         }
     }

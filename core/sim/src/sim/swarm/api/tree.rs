@@ -26,6 +26,7 @@ pub(super) struct Znode {
     pub(super) stat: Stat,
     /// How many children it has ever had, which is the next sequence number.
     children_created: u32,
+    has_ttl: bool,
 }
 
 /// A change that watches can fire for, with the ACL that decides who may learn of it.
@@ -35,6 +36,8 @@ pub(super) struct Change {
     pub(super) acl: Rc<[Acl]>,
     /// The parent's ACL, if a znode was deleted.
     pub(super) parent_acl: Option<Rc<[Acl]>>,
+    /// Whether a write has left the data of a TTL znode as it was.
+    pub(super) is_renewal: bool,
 }
 
 #[derive(Clone)]
@@ -59,6 +62,7 @@ impl Tree {
             acl: [Acl::open()].into(),
             stat: Stat::default(),
             children_created: 0,
+            has_ttl: false,
         };
         Self(BTreeMap::from([("/".into(), Rc::new(root))]))
     }
@@ -327,6 +331,10 @@ impl Transaction {
         };
         let owner = mode.is_ephemeral().then_some(self.session);
         let znode = Znode {
+            has_ttl: matches!(
+                mode,
+                CreateMode::Ttl { .. } | CreateMode::TtlSequential { .. }
+            ),
             data: data.clone(),
             acl,
             stat: Stat {
@@ -405,12 +413,19 @@ impl Transaction {
             .get(parent(path))
             .filter(|_| kind == EventKind::NodeDeleted);
         let parent_acl = parent.map(|parent| parent.acl.clone());
+        let is_renewal = kind == EventKind::NodeDataChanged
+            && znode.has_ttl
+            && self
+                .tree
+                .get(path)
+                .is_some_and(|old| old.data == znode.data);
         let (path, acl) = (path.into(), znode.acl.clone());
         self.changes.push(Change {
             kind,
             path,
             acl,
             parent_acl,
+            is_renewal,
         });
     }
 }

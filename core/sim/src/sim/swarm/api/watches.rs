@@ -73,6 +73,8 @@ pub(super) struct Watches {
     user: User,
     /// Whether deletions are also reported to those who may list the parent.
     is_native: bool,
+    /// Whether the connection has no session, so that a renewal does not wake it.
+    is_poll: bool,
     table: Table,
     /// The state that the connection has reached.
     pub(super) zxid: Index,
@@ -81,10 +83,11 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    pub(super) fn new(user: User, is_native: bool, zxid: Index) -> Self {
+    pub(super) fn new(user: User, is_native: bool, is_poll: bool, zxid: Index) -> Self {
         Self {
             user,
             is_native,
+            is_poll,
             table: Table::default(),
             zxid,
             due: Vec::new(),
@@ -111,7 +114,8 @@ impl Watches {
             let data = !is_of_children && self.remove(WatchKind::Data, path);
             let child = (is_of_children || is_delete) && self.remove(WatchKind::Children, path);
             hard_paths.deletes_of_znodes_with_child_watches += u64::from(is_delete && child);
-            if data || child || self.table.has_persistent_watch_for(change) {
+            let is_watched = data || child || self.table.has_persistent_watch_for(change);
+            if is_watched && !(self.is_poll && change.is_renewal) {
                 self.notify(zxid, change);
             }
         }
