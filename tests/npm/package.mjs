@@ -14,6 +14,7 @@ await import(join(app, "kit.mjs"));
 await import(join(app, "recipes.mjs"));
 await import(join(app, "workers.mjs"));
 await import(join(app, "rejoin.mjs"));
+await import(join(app, "guarantees.mjs"));
 await import("./behaviours.mjs");
 
 const GUIDE = "docs/getting-started.md";
