@@ -266,7 +266,7 @@ export class Client {
     const paths = operations.map(({ path }) => path);
     const request = { Multi: operations.map((operation) => this.#encode(operation)) };
     const { Multi: results } = await this.#session.call(request, paths, signal);
-    return results.map(({ Ok: { Created, Stat } }, index) => {
+    return results.map(({ Created, Stat }, index) => {
       const stat = Created?.stat ?? Stat;
       return { path: Created?.path ?? paths[index]!, stat: stat && toStat(stat) };
     });

@@ -27,8 +27,7 @@ export interface Response {
   Data: { data?: Uint8Array; stat: RawStat };
   Acl: { acl: RawAcl[]; stat: RawStat };
   Children: { names: string[] };
-  Multi: { Ok: Response }[];
-  Identities: { scheme: string; id: string }[];
+  Multi: Response[];
 }
 
 export interface Failure {

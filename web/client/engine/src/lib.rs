@@ -1,6 +1,7 @@
 //! The client's state machine and its recipes, for the npm package. JavaScript owns the socket and
 //! the clock. It passes in the time in milliseconds, and afterwards takes the reports.
 
+mod calls;
 mod recipes;
 mod report;
 
@@ -21,6 +22,7 @@ use serde::Serialize;
 use serde_wasm_bindgen::{Serializer, from_value};
 use wasm_bindgen::prelude::*;
 
+use crate::calls::ScriptRequest;
 use crate::recipes::AnyRecipe;
 use crate::report::{Failure, Report, Update};
 
@@ -46,7 +48,7 @@ pub struct Engine {
     request_bytes: usize,
     last_call: u64,
     callers: BTreeMap<u64, Caller>,
-    recipes: BTreeMap<u64, Box<Runner<AnyRecipe>>>,
+    recipes: LiteMap<u64, Box<Runner<AnyRecipe>>>,
     router: Router,
     /// The events that the router has for recipes.
     routed: VecDeque<(u64, Event)>,
@@ -90,7 +92,7 @@ impl Engine {
             request_bytes,
             last_call: 0,
             callers: BTreeMap::new(),
-            recipes: BTreeMap::new(),
+            recipes: LiteMap::new(),
             router: Router::default(),
             routed: VecDeque::new(),
             causes: LiteMap::new(),
@@ -131,7 +133,8 @@ impl Engine {
 
     /// Returns the ID that `withdraw` takes.
     pub fn call(&mut self, id: f64, request: JsValue) -> Result<f64, JsValue> {
-        self.ask(Caller::Script(id), from_value(request)?);
+        let request: ScriptRequest = from_value(request)?;
+        self.ask(Caller::Script(id), request.into());
         Ok(self.last_call as f64)
     }
 
@@ -280,8 +283,7 @@ impl Engine {
         if bytes > self.request_bytes {
             return self.refuse_too_large(id, caller, bytes);
         }
-        // Only the library asks who it is, and it must not fail to connect.
-        let is_retried = !matches!(caller, Caller::Script(_)) || request == Request::WhoAmI;
+        let is_retried = !matches!(caller, Caller::Script(_));
         self.callers.insert(id, caller);
         if is_retried {
             let mut outputs = Vec::new();

@@ -8,6 +8,8 @@ use otterkeeper_protocol::request::first_failure;
 use otterkeeper_protocol::request::{Error, Response, Stat, WatchEvent};
 use serde::Serialize;
 
+use crate::calls::ScriptResponse;
+
 /// IDs are doubles, because they become plain numbers in JavaScript and never wrap.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
@@ -19,7 +21,7 @@ pub(crate) enum Report {
     Disconnected { reason: Option<String> },
     Expired,
     Fatal { reason: &'static str },
-    Done { id: f64, response: Response },
+    Done { id: f64, response: ScriptResponse },
     Failed { id: f64, error: Failure },
     Recipe { id: f64, update: Update },
 }
@@ -126,7 +128,10 @@ impl Report {
                         ..error.into()
                     }
                 }
-                Ok(response) => return Self::Done { id, response },
+                Ok(response) => {
+                    let response = response.into();
+                    return Self::Done { id, response };
+                }
                 Err(error) => error.into(),
             },
             Outcome::Unknown => Failure {
