@@ -2,6 +2,7 @@
 //! connection is closed. Until one is overdue, newcomers wait in the listen backlog.
 
 use core::net::SocketAddr;
+use core::sync::atomic::{AtomicU32, Ordering};
 use core::time::Duration;
 use std::io::{Error, ErrorKind};
 use std::os::fd::{AsFd, AsRawFd};
@@ -17,6 +18,9 @@ use crate::telemetry::incidents::{Incident, note};
 const PAUSE: Duration = Duration::from_millis(100);
 /// The longest wait for an unidentified connection to give up its file descriptor.
 const FILE_WAIT: Duration = Duration::from_secs(10);
+/// How many connections are accepted before the others are served again. Each step of a write waits
+/// for one such batch, and a new session costs about 100 µs.
+const BATCH: u32 = 16;
 
 /// The next connection on a port that keeps no tickets. Connections that would take one of the last
 /// open files are closed.
@@ -58,6 +62,10 @@ pub(crate) async fn next_unidentified(
 }
 
 async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
+    static COUNT: AtomicU32 = AtomicU32::new(1);
+    if COUNT.fetch_add(1, Ordering::Relaxed).is_multiple_of(BATCH) {
+        tokio::task::yield_now().await;
+    }
     loop {
         match listener.accept().await {
             Ok((stream, mut address)) => {
