@@ -30,6 +30,7 @@ mod protocol;
 mod recipes;
 mod refusals;
 mod reload;
+mod resumed_watches;
 mod rust_client;
 mod services;
 mod shipped;

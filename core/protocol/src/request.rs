@@ -294,6 +294,13 @@ pub struct SetWatches {
     pub recursive: Vec<String>,
 }
 
+impl SetWatches {
+    /// As the zxid, it says that more persistent watches follow. The connection gets no events
+    /// until a request with a real zxid replays them for all parts at once. It needs a server that
+    /// announces its feature level.
+    pub const CONTINUED: Index = Index(u64::MAX);
+}
+
 /// A request for one page of a znode's children, sorted bytewise by name.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct List {

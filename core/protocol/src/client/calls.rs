@@ -311,17 +311,12 @@ impl Client {
                 self.persistent.interrupt(&path, mode);
             }
             (_, Ok(Response::WatchesSet { complete: true })) => {}
-            (Request::SetWatches(had), result) => {
-                for (mode, paths) in [
-                    (WatchMode::Persistent, had.persistent),
-                    (WatchMode::Recursive, had.recursive),
-                ] {
-                    for path in paths {
-                        if result.is_err() {
-                            self.persistent.interrupt(&path, mode);
-                        }
-                        self.tell(Event::Missed { path }, out);
+            (Request::SetWatches(part), result) => {
+                for (path, mode) in self.persistent.restored_by(&part) {
+                    if result.is_err() {
+                        self.persistent.interrupt(&path, mode);
                     }
+                    self.tell(Event::Missed { path }, out);
                 }
             }
             _ => {}

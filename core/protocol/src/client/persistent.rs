@@ -12,10 +12,11 @@ use crate::request::{
     EventKind, Request, SetWatches, WatchEvent, WatchKind, WatchMode, covering_paths,
 };
 
-/// The limits of the request that restores watches. Servers refuse more than 16,000, and hang up on
-/// a message of four times their `request-bytes`.
-const RESTORED_WATCHES: usize = 16_000;
-const RESTORED_BYTES: usize = 512 << 10;
+/// The size of a request that restores watches. Servers hang up on a message of four times their
+/// `request-bytes`, which the client does not know.
+const PART_BYTES: usize = 4_000;
+/// The same, if the server replays each request by itself, so that there can be only one.
+const ONLY_PART_BYTES: usize = 128 << 10;
 /// Bytes of a path in a request besides its characters.
 const PATH_BYTES: usize = 8;
 const MODES: [WatchMode; 2] = [WatchMode::Recursive, WatchMode::Persistent];
@@ -141,34 +142,59 @@ impl PersistentWatches {
         requests
     }
 
-    /// The request that restores the watches on a new connection, and replays the events after
-    /// `since`. A second request would replay them out of order, so the watches that do not fit are
+    /// The requests that restore the watches on a new connection. The last one replays the events
+    /// after `since`. If the server cannot join parts, the watches that do not fit into one are
     /// interrupted. Interrupted watches become due instead.
-    pub(super) fn restore(&mut self, since: Index) -> Option<SetWatches> {
+    pub(super) fn restore(&mut self, since: Index, joins_parts: bool) -> Vec<SetWatches> {
         self.replayed = 0;
         self.due.clear();
-        let mut had = SetWatches {
-            zxid: since,
+        let empty = |zxid| SetWatches {
+            zxid,
             ..SetWatches::default()
         };
-        let (mut count, mut bytes) = (0, 0);
+        let (mut parts, mut bytes) = (Vec::new(), 0);
         for mode in MODES {
             for (path, watch) in self.by_mode[mode as usize].iter_mut() {
                 let length = path.len() + PATH_BYTES;
-                watch.is_interrupted |=
-                    count == RESTORED_WATCHES || bytes + length > RESTORED_BYTES;
+                watch.is_interrupted |= !joins_parts && bytes + length > ONLY_PART_BYTES;
                 if watch.is_interrupted {
                     self.due.push((path.clone(), mode));
                     continue;
                 }
-                (count, bytes) = (count + 1, bytes + length);
+                if parts.is_empty() || joins_parts && bytes + length > PART_BYTES {
+                    parts.push(empty(SetWatches::CONTINUED));
+                    bytes = 0;
+                }
+                bytes += length;
+                let last = parts.len() - 1;
                 match mode {
-                    WatchMode::Persistent => had.persistent.push(path.clone()),
-                    WatchMode::Recursive => had.recursive.push(path.clone()),
+                    WatchMode::Persistent => parts[last].persistent.push(path.clone()),
+                    WatchMode::Recursive => parts[last].recursive.push(path.clone()),
                 }
             }
         }
-        (count > 0).then_some(had)
+        match &mut parts[..] {
+            [] => {}
+            [only] => only.zxid = since,
+            // It has no watches, so that no limit can refuse it.
+            _ => parts.push(empty(since)),
+        }
+        parts
+    }
+
+    /// The watches that the server's reply to this part of [`Self::restore`] concerns.
+    pub(super) fn restored_by(&self, part: &SetWatches) -> Vec<(String, WatchMode)> {
+        let mut watches = Vec::new();
+        let ends_parts = part.persistent.is_empty() && part.recursive.is_empty();
+        for (mode, paths) in MODES.into_iter().zip([&part.recursive, &part.persistent]) {
+            watches.extend(paths.iter().map(|path| (path.clone(), mode)));
+            if ends_parts {
+                let all = self.by_mode[mode as usize].iter();
+                let restored = all.filter(|(_, watch)| !watch.is_interrupted);
+                watches.extend(restored.map(|(path, _)| (path.clone(), mode)));
+            }
+        }
+        watches
     }
 
     fn matching(&self, event: &WatchEvent) -> impl Iterator<Item = &Watch> {

@@ -7,7 +7,7 @@ use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{
-    CONDITIONS_LEVEL, CloseReason, Connect, Reply, ReplyCache, Request, Response,
+    CONDITIONS_LEVEL, CloseReason, Connect, Reply, ReplyCache, Request, Response, SetWatches,
 };
 
 /// The pause before refused watches are restored again. Servers limit requests per second.
@@ -181,9 +181,13 @@ impl Client {
                 for proof in self.proofs.clone() {
                     self.send(now, proof, Purpose::Proof, out);
                 }
-                if let Some(had) = self.persistent.restore(self.reported_zxid) {
+                for part in self.persistent.restore(self.reported_zxid, self.level > 0) {
                     self.is_restoring = true;
-                    self.send(now, Request::SetWatches(had), Purpose::RearmPersistent, out);
+                    let purpose = match part.zxid {
+                        SetWatches::CONTINUED => Purpose::Resume,
+                        _ => Purpose::RearmPersistent,
+                    };
+                    self.send(now, Request::SetWatches(part), purpose, out);
                 }
                 let keys = self.watches.rearm_all();
                 self.rearm(now, keys, out);

@@ -481,25 +481,70 @@ fn persistent_watches_are_registered_again_in_one_request() {
     bench.answer(tag, 31, Ok(Response::WatchesSet { complete: true }));
 }
 
-#[test]
-fn watches_beyond_one_request_report_an_overflow_instead_of_a_second_replay() {
+fn long_path(number: usize) -> String {
+    format!("/{number:03}{}", "x".repeat(1_012))
+}
+
+/// A client with `count` watches of 1 KiB, after a reconnect to a server of this level.
+fn with_long_watches(count: usize, level: u32) -> Bench {
     let mut bench = Bench::attached();
-    let path = |number: usize| format!("/{number:03}{}", "x".repeat(1_012));
-    for number in 0..513 {
-        watching(&mut bench, &path(number), 20);
+    for number in 0..count {
+        watching(&mut bench, &long_path(number), 20);
     }
+    reconnect_at(&mut bench, level);
+    bench
+}
+
+fn reconnect_at(bench: &mut Bench, level: u32) {
     bench.reconnect();
+    let link = bench.client.link;
+    bench.input(Input::Level { link, level });
     bench.attach(SessionId(5));
+}
+
+#[test]
+fn many_watches_are_restored_in_parts_with_one_replay() {
+    let mut bench = with_long_watches(7, 6);
+    let shape = |parts: &[(u64, SetWatches)]| {
+        Vec::from_iter(parts.iter().map(|(_, had)| (had.zxid, had.recursive.len())))
+    };
+    let more = SetWatches::CONTINUED;
+    let expected = [(more, 3), (more, 3), (more, 1), (Index(20), 0)];
+    let parts = rearmed(&mut bench);
+    assert_eq!(shape(&parts), expected);
+
+    // The replies to parts prove nothing about events.
+    let set = |complete| Ok(Response::WatchesSet { complete });
+    bench.answer(parts[0].0, 41, set(true));
+    reconnect_at(&mut bench, 6);
+    let parts = rearmed(&mut bench);
+    assert_eq!(shape(&parts), expected);
+
+    bench.out.clear();
+    bench.answer(parts[0].0, 41, set(true));
+    bench.answer(parts[1].0, 41, Err(Error::QuotaExceeded));
+    bench.answer(parts[2].0, 41, set(true));
+    bench.answer(parts[3].0, 41, set(false));
+    let missed = [3, 4, 5, 0, 1, 2, 6].map(|number| Event::Missed {
+        path: long_path(number),
+    });
+    assert_eq!(bench.events(), missed);
+}
+
+#[test]
+fn on_a_server_that_joins_no_parts_the_watches_beyond_the_first_report_an_overflow() {
+    let mut bench = with_long_watches(129, 0);
     let sent = bench.sent();
     let [(first, Request::SetWatches(had)), (second, last)] = &sent[..] else {
         panic!("{} requests", sent.len());
     };
-    assert_eq!((had.zxid, had.recursive.len()), (Index(20), 512));
+    assert_eq!((had.zxid, had.recursive.len()), (Index(20), 128));
     assert!(matches!(last, Request::AddWatch { since: None, .. }));
     bench.out.clear();
     bench.answer(*first, 41, Ok(Response::WatchesSet { complete: true }));
     bench.answer(*second, 41, Ok(Response::Watching { complete: true }));
-    assert_eq!(bench.events(), [Event::Missed { path: path(512) }]);
+    let path = long_path(128);
+    assert_eq!(bench.events(), [Event::Missed { path }]);
 }
 
 #[test]

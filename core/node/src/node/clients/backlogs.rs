@@ -61,7 +61,9 @@ impl Clients {
         self.count_burst(burst.index(), burst.bytes(), replica);
         let burst = Arc::new(burst);
         for conn in burst.watchers.keys() {
-            if let Some(client) = self.conns.get_mut(conn) {
+            if let Some(client) = self.conns.get_mut(conn)
+                && client.restoring.is_none()
+            {
                 client
                     .lease
                     .hold_burst(Arc::clone(&burst), client.ids.clone());

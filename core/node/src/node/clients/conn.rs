@@ -1,5 +1,6 @@
 //! One client connection: its identities, its session, and its requests without a reply.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
@@ -9,7 +10,7 @@ use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::node::access::Identities;
 use crate::node::cause::CloseCause;
-use crate::service::watch::Audience;
+use crate::service::watch::{Audience, Watches};
 
 /// The grace period of a connection that an outage closes at once.
 pub(super) const NO_GRACE: Span = Span(0);
@@ -35,6 +36,9 @@ pub(super) struct Conn {
     pub(super) is_zookeeper: bool,
     /// How long the connection stays open during an outage that may pass by itself.
     pub(super) grace: Span,
+    /// The persistent watches that are restored while more are to follow. Meanwhile the connection
+    /// gets no events, because the last request replays them.
+    pub(super) restoring: Option<Box<Watches>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,6 +83,7 @@ impl Conn {
             lease: Lease::unlimited(),
             is_zookeeper: false,
             grace: NO_GRACE,
+            restoring: None,
         }
     }
 

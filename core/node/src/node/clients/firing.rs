@@ -126,7 +126,8 @@ impl Clients {
         let (conns, before) = (&self.conns, self.watches.len());
         self.watches
             .fire(change, cursor.zxid(), &mut |conn, event| {
-                let may_read = conns.get(&conn).is_some_and(|client| {
+                let client = conns.get(&conn).filter(|client| client.restoring.is_none());
+                let may_read = client.is_some_and(|client| {
                     change.is_visible(client.audience(), |list| {
                         acl::permits(list, client.ids.all(), Acl::READ)
                     })

@@ -1,5 +1,6 @@
 //! Methods of [`Clients`] for requests about watches, and for reads that may register one.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -250,6 +251,10 @@ impl Clients {
             }
             Request::RemoveWatches { path, kind } => {
                 check_path(&path)?;
+                let client = self.conns.get_mut(&conn);
+                if let Some(restoring) = client.and_then(|client| client.restoring.as_mut()) {
+                    restoring.remove(conn, kind, &path);
+                }
                 let had = self.watches.remove(conn, kind, &path);
                 had.then_some(Response::WatchesRemoved)
                     .ok_or(Error::NoWatcher.into())
@@ -325,7 +330,10 @@ impl Clients {
 
         let persistent = had.persistent.iter().map(|path| (Persistent, path));
         let recursive = had.recursive.iter().map(|path| (Recursive, path));
-        if persistent.len() + recursive.len() == 0
+        let Some(client) = self.conns.get_mut(&conn) else {
+            return false;
+        };
+        if persistent.len() + recursive.len() == 0 && client.restoring.is_none()
             || replica.config.has_planted_bug(Flaw::PersistentWatchesLost)
         {
             return true;
@@ -334,18 +342,17 @@ impl Clients {
             self.watches.add_persistent(conn, mode, path);
         }
         // A ZooKeeper client cannot say which events it has received.
-        let is_zookeeper = self
-            .conns
-            .get(&conn)
-            .is_none_or(|client| client.is_zookeeper);
-        if is_zookeeper && !replica.config.has_planted_bug(Flaw::ReplaysFromClientZxid) {
+        if client.is_zookeeper && !replica.config.has_planted_bug(Flaw::ReplaysFromClientZxid) {
             return false;
         }
-        // A client with very many watches restores them by several requests. Each replays the
-        // events of its own.
-        let mut restored = Watches::new();
+        let earlier = client.restoring.take();
+        let mut restored = earlier.map_or_else(Watches::new, |earlier| *earlier);
         for (mode, path) in persistent.clone().chain(recursive.clone()) {
             restored.add_persistent(conn, mode, path);
+        }
+        if had.zxid == SetWatches::CONTINUED {
+            client.restoring = Some(Box::new(restored));
+            return true;
         }
         if self.replay(conn, since, restored, replica) {
             return true;

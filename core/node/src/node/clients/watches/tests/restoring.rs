@@ -231,3 +231,42 @@ fn a_watch_resumes_after_the_last_event_seen_of_a_transaction() {
     };
     assert!(alone.ask(conn, Request::SetWatches(ahead)).is_ok());
 }
+
+#[test]
+fn the_last_part_replays_the_events_of_all_parts_once_and_in_order() {
+    let mut alone = Alone::new();
+    let ((writer, ..), (conn, ..)) = (alone.open(), alone.open());
+    let seen = alone.zxid();
+    let write = |alone: &mut Alone, line: &str| {
+        let request = Request::Multi(line.split(" + ").map(op).collect());
+        alone.ask(writer, request).unwrap();
+    };
+    let restore = |alone: &mut Alone, zxid, paths: &[&str]| {
+        let had = SetWatches {
+            zxid,
+            recursive: Vec::from_iter(paths.iter().map(|path| String::from(*path))),
+            ..SetWatches::default()
+        };
+        let result = alone.ask(conn, Request::SetWatches(had));
+        assert_eq!(result, Ok(Response::WatchesSet { complete: true }));
+    };
+    let paths = |alone: &mut Alone| {
+        let events = alone.events();
+        let paths = events.iter().filter_map(|event| event.rsplit(' ').next());
+        Vec::from_iter(paths.map(String::from))
+    };
+    let long = format!("/a/{}", "x".repeat(300));
+
+    write(&mut alone, "create /b + create /a + create /a/c");
+    restore(&mut alone, SetWatches::CONTINUED, &["/a"]);
+    // A long path takes the slow way to its watchers.
+    write(&mut alone, &format!("set /a 1 + create {long}"));
+    restore(&mut alone, SetWatches::CONTINUED, &["/a/c", "/b"]);
+    write(&mut alone, "set /b 1");
+    assert_eq!(paths(&mut alone), [""; 0]);
+
+    restore(&mut alone, seen, &[]);
+    write(&mut alone, "set /a/c 1");
+    let expected = ["/b", "/a", "/a/c", "/a", &long, "/b", "/a/c"];
+    assert_eq!(paths(&mut alone), expected);
+}
