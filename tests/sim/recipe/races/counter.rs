@@ -40,7 +40,7 @@ fn value(tree: &Tree) -> i64 {
 }
 
 impl Scenario for Adders {
-    const HAS_FAULTS: bool = false;
+    const FAULTY_CLIENTS: usize = 0;
     const PATHS: &[&str] = &[PATH];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {

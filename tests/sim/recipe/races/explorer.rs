@@ -29,8 +29,8 @@ pub(super) trait Scenario: Clone + Debug {
     /// The znodes that the operator may create while they are missing.
     const PATHS: &[&str] = &[];
 
-    /// Whether the checks allow for a lost reply and an ended session.
-    const HAS_FAULTS: bool = true;
+    /// How many clients may lose a reply or their session. With none, `outcomes` has the faults.
+    const FAULTY_CLIENTS: usize = 2;
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient>;
 
@@ -124,7 +124,7 @@ pub(super) fn explore<S: Scenario>(
         schedule: Vec::new(),
     };
     explorer.search(&start);
-    if S::HAS_FAULTS {
+    if S::FAULTY_CLIENTS > 0 {
         (explorer.max_edits, explorer.has_faults) = (0, true);
         explorer.search(&start);
     }
@@ -173,7 +173,11 @@ impl<S: Scenario> State<S> {
     fn faults(&mut self) -> Vec<Move> {
         let (mut moves, clients) = (Vec::new(), self.scenario.clients());
         // With three clients, the faults of all would take too long.
-        let count = if clients.len() > 2 { 1 } else { 2 };
+        let count = if clients.len() > 2 {
+            1
+        } else {
+            S::FAULTY_CLIENTS
+        };
         for (index, client) in clients.into_iter().enumerate().take(count) {
             let has_call = !client.calls().is_empty();
             for fault in [Fault::LostReply, Fault::Expiry, Fault::Close] {

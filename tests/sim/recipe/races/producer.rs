@@ -16,7 +16,7 @@ struct Producers {
 }
 
 impl Scenario for Producers {
-    const HAS_FAULTS: bool = false;
+    const FAULTY_CLIENTS: usize = 0;
     const CHILD: &str = "entry-100-";
     const PATHS: &[&str] = &["/q", ENTRIES];
 

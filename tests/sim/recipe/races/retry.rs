@@ -3,7 +3,7 @@
 
 use otterkeeper_client::internal::{Retry, RetryEvent};
 use otterkeeper_core::recipe::RecipeStatus;
-use otterkeeper_core::request::Request;
+use otterkeeper_core::request::{Error, Request};
 use otterkeeper_node::internal::Verdict;
 
 use super::client::{AnyClient, Client, any};
@@ -22,6 +22,8 @@ struct Retries {
     workers: Vec<Client<Pool>>,
     /// How many entries each retry has left to a worker.
     claimed: Vec<usize>,
+    /// How many retries have emitted their last event.
+    ended: usize,
 }
 
 impl Retries {
@@ -32,12 +34,12 @@ impl Retries {
             clients: (0..retries).map(retry).collect(),
             workers: workers.iter().map(worker).collect(),
             claimed: vec![0; retries as usize],
+            ended: 0,
         }
     }
 }
 
 impl Scenario for Retries {
-    const HAS_FAULTS: bool = false;
     const CHILD: &str = "entry-050-";
     const PATHS: &[&str] = &["/q/failed/taken/entry-100-0000000000"];
 
@@ -48,11 +50,17 @@ impl Scenario for Retries {
     }
 
     fn check(&mut self, step: &Step) {
+        let events = self.clients.iter().flat_map(|client| &client.events);
+        let last =
+            events.filter(|event| matches!(event, RetryEvent::Done | RetryEvent::Failed(..)));
+        self.ended += last.count();
         let Some(sender) = step.sender.filter(|sender| *sender < self.clients.len()) else {
             return;
         };
         let mut copies = step.created().filter(|znode| znode.parent() == ENTRIES);
-        for entry in step.deleted() {
+        // The marker ends with its session.
+        let deleted = Vec::from_iter(step.deleted().filter(|znode| znode.is_persistent()));
+        for entry in &deleted {
             assert_eq!(entry.parent(), FAILED);
             let claim = step.before.get(&format!("{CLAIMS}/{}", entry.name()));
             assert!(claim.is_none(), "a claimed entry is moved");
@@ -62,7 +70,7 @@ impl Scenario for Retries {
         }
         assert!(copies.next().is_none(), "an entry is copied");
 
-        let mut moved = 0;
+        let (mut moved, mut is_unknown) = (0, false);
         for event in &self.clients[sender].events {
             match event {
                 RetryEvent::Moved => moved += 1,
@@ -75,13 +83,17 @@ impl Scenario for Retries {
                     let left = entries.filter(|entry| entry.data.starts_with("job"));
                     assert!(left.count() <= self.claimed[sender], "an entry is skipped");
                 }
-                RetryEvent::Failed(..) => assert!(step.is_edited, "{event:?}"),
+                RetryEvent::Failed(error, _) => {
+                    assert!(step.is_edited, "{event:?}");
+                    is_unknown = *error == Error::OutcomeUnknown;
+                }
             }
         }
-        assert_eq!(moved, step.deleted().count());
+        assert!(moved == deleted.len() || is_unknown && moved == 0);
     }
 
     fn check_end(&self, _step: &Step) {
+        assert_eq!(self.ended, self.clients.len());
         for client in &self.clients {
             assert_eq!(client.status(), RecipeStatus::Idle);
         }
@@ -104,7 +116,8 @@ fn competing_retries_move_each_entry_once() {
 
 #[test]
 fn a_retry_creates_what_is_missing() {
-    explore(Retries::new(1, &[]), &failed_entries(), 1, &["Moved"]);
+    let expected = ["Moved", "Failed(OutcomeUnknown", "Failed(SessionExpired"];
+    explore(Retries::new(1, &[]), &failed_entries(), 1, &expected);
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl Recipe for Set {
 struct Sets(Vec<Client<Set>>);
 
 impl Scenario for Sets {
-    const HAS_FAULTS: bool = false;
+    const FAULTY_CLIENTS: usize = 1;
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {
         any(&mut self.0)
@@ -105,6 +105,9 @@ impl Scenario for Sets {
                     RecipeEvent::Take { event, .. } => {
                         finished |= *event == ConsumerEvent::Finished;
                     }
+                    RecipeEvent::Counter { event, .. } if step.has_fault => {
+                        counted |= *event == CounterEvent::Added { value: 1 };
+                    }
                     RecipeEvent::Counter { event, .. } => {
                         assert_eq!(*event, CounterEvent::Added { value: 1 });
                         counted = true;
@@ -117,13 +120,19 @@ impl Scenario for Sets {
                 assert_eq!(client.status(), RecipeStatus::Holding { token });
             }
         }
-        assert_eq!(finished, step.sender.is_some() && step.has_changed(ENTRY));
-        assert_eq!(counted, step.has_changed("/counter"));
+        if step.has_fault {
+            // After a lost reply, the recipe learns the outcome later, or never.
+            assert!(!finished || step.after.get(ENTRY).is_none());
+            assert!(!counted || step.after.get("/counter").unwrap().stat.version == 1);
+        } else {
+            assert_eq!(finished, step.sender.is_some() && step.has_changed(ENTRY));
+            assert_eq!(counted, step.has_changed("/counter"));
+        }
     }
 
     fn check_end(&self, step: &Step) {
         assert!(step.after.get(ENTRY).is_none() || step.is_edited);
-        for client in &self.0 {
+        for client in self.0.iter().filter(|client| !client.is_closed) {
             for (kind, _, status) in client.recipe().recipes.statuses() {
                 assert_ne!(status, RecipeStatus::Busy, "{kind:?}");
             }

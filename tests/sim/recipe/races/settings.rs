@@ -97,7 +97,7 @@ fn apply(update: &Update, values: &mut BTreeMap<String, String>, step: &Step) {
 }
 
 impl Scenario for Writers {
-    const HAS_FAULTS: bool = false;
+    const FAULTY_CLIENTS: usize = 0;
     const PATHS: &[&str] = &[PATH, "/settings/b", "/settings/c"];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {

@@ -85,6 +85,7 @@ impl Operations {
             (Operation::Walk | Operation::SetAcl, SubtreeEvent::Failed(Error::NoNode, _)) => {
                 assert!(!has_root);
             }
+            (_, SubtreeEvent::Failed(Error::OutcomeUnknown, _)) => assert!(step.has_fault),
             (_, SubtreeEvent::Done | SubtreeEvent::Changed(_)) => {}
             _ => panic!("{operation:?} emits {event:?}"),
         }
@@ -92,7 +93,6 @@ impl Operations {
 }
 
 impl Scenario for Operations {
-    const HAS_FAULTS: bool = false;
     const PATHS: &[&str] = &[ROOT, "/top/tree/a"];
 
     fn clients(&mut self) -> Vec<&mut dyn AnyClient> {
@@ -122,19 +122,18 @@ impl Scenario for Operations {
                 self.born_early.remove(&znode.path);
             }
         }
-        let Some(sender) = step.sender else {
-            return;
-        };
-        for znode in step.before.znodes() {
+        for znode in step.before.znodes().filter(|_| step.sender.is_some()) {
             if path::parent(&znode.path) == "/" || znode.name() == "treeless" {
                 let after = step.after.get(&znode.path).map(|after| after.stat.aversion);
                 assert_eq!(after, Some(0), "{} is outside the subtree", znode.path);
             }
         }
-        for event in &self.clients[sender].events {
-            self.check_event(self.operations[sender], event, step);
-            let is_last = matches!(event, SubtreeEvent::Done | SubtreeEvent::Failed(..));
-            self.ended += usize::from(is_last);
+        for (client, operation) in self.clients.iter().zip(&self.operations) {
+            for event in &client.events {
+                self.check_event(*operation, event, step);
+                let is_last = matches!(event, SubtreeEvent::Done | SubtreeEvent::Failed(..));
+                self.ended += usize::from(is_last);
+            }
         }
     }
 
@@ -166,7 +165,11 @@ fn a_walk_finds_every_lasting_znode() {
 
 #[test]
 fn a_deletion_ends_without_the_subtree() {
-    run(&[Operation::Delete(2)], 2, &["NotEmpty", "NoNode"]);
+    run(
+        &[Operation::Delete(2)],
+        2,
+        &["NotEmpty", "NoNode", "OutcomeUnknown"],
+    );
     run(
         &[Operation::Delete(1), Operation::Delete(2)],
         0,
