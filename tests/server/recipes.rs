@@ -151,6 +151,40 @@ fn a_job_keeps_its_acl_and_none_is_taken_that_could_not_be_finished() {
 }
 
 #[test]
+fn an_unreadable_entry_neither_blocks_the_others_nor_ends_work() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster).await;
+        let hidden = format!("/q/entries/{}", client.enqueue("/q", "").await.unwrap());
+        let closed = acl::parse("digest:ann:hash=:cdrwa").unwrap();
+        client.set_acl(&hidden, closed, None).await.unwrap();
+        client.enqueue("/q", "first").await.unwrap();
+        let job = client.take("/q", "").await.unwrap();
+        assert_eq!(job.value(), "first");
+        assert_eq!(job.finish().await, Ok(true));
+        let refusal = ClientError::Refused(Error::NoAuth, hidden);
+        assert_eq!(client.take("/q", "").await.err(), Some(refusal));
+
+        let (worker, done) = (connect(&cluster).await, tokio::sync::Notify::new());
+        let handler = async |job: otterkeeper_client::Job| {
+            assert_eq!(job.value, "second");
+            done.notify_one();
+            Ok::<(), String>(())
+        };
+        let stop = async {
+            sleep(Duration::from_millis(500)).await;
+            client.enqueue("/q", "second").await.unwrap();
+            done.notified().await;
+        };
+        let options = otterkeeper_client::WorkOptions::new("");
+        assert_eq!(
+            worker.work_until("/q", handler, options, stop).await,
+            Ok(())
+        );
+    });
+}
+
+#[test]
 fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
     let mut cluster = Cluster::start_secure(3, "");
     let work = async |client: Client| {

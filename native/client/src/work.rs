@@ -163,6 +163,7 @@ impl Client {
         if !(1..=MOST_WORKERS).contains(&options.concurrency) {
             return Err(self.bad_arguments(path, "the concurrency must be from 1 to 10,000"));
         }
+        let entries = format!("{}/entries/", path.trim_end_matches('/'));
         let stopping = watch::Sender::new(false);
         let worker = async || {
             let mut stopped = stopping.subscribe();
@@ -170,9 +171,14 @@ impl Client {
                 let entry = tokio::select! {
                     biased;
                     _ = stopped.wait_for(|is_stopped| *is_stopped) => return Ok(()),
-                    entry = self.take(path, &options.name) => entry?,
+                    entry = self.take(path, &options.name) => entry,
                 };
-                run(entry, handler.clone(), &options).await?;
+                match entry {
+                    Err(ClientError::Refused(Error::NoAuth, at)) if at.starts_with(&entries) => {
+                        log(format_args!("{at} is skipped: this client may not read it"));
+                    }
+                    entry => run(entry?, handler.clone(), &options).await?,
+                }
             }
         };
         let workers = (0..options.concurrency).map(async |_| {

@@ -9,6 +9,8 @@ const client: Client = await connect({
 });
 export const token: bigint = await client.lock("/a", ({ token }) => token);
 export const leader: number = await simulate((cluster) => cluster.killLeader());
+// @ts-expect-error: a copy has no getters.
+void { ...(await client.get("/a")) }.text;
 // @ts-expect-error: there is no such mode.
 await client.create("/a", "", { mode: "temporary" });
 await client.work("/q", (job) => job.text.length, { concurrency: 2, onError: (_, job) => job.name });

@@ -219,6 +219,24 @@ simulated("a refusal ends work, after its running jobs", async (a, b) => {
   assert.deepEqual(await entries(b), []);
 });
 
+simulated("an entry that no worker may read neither blocks the others nor ends work", async (a, b) => {
+  await fill(a, "hidden", "first");
+  const [name] = await entries(b);
+  const setAcl = (permissions) => b.setAcl(`/q/entries/${name}`, [{ scheme: "world", id: "anyone", permissions }]);
+  await setAcl("a");
+  const done = [];
+  const working = a.work("/q", ({ text }) => void done.push(text));
+  await a.clock.sleep(12_000);
+  await b.enqueue("/q", "second");
+  await a.clock.sleep(1000);
+  assert.deepEqual(done, ["first", "second"]);
+  await setAcl("cdrwa");
+  await a.clock.sleep(6000);
+  assert.deepEqual(done, ["first", "second", "hidden"]);
+  await a.shutdown();
+  await working;
+});
+
 simulated("work checks its arguments before it takes a job", async (a) => {
   await fill(a, "job");
   await assert.rejects(a.work("/q", { concurrency: 2 }), TypeError);

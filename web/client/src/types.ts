@@ -6,10 +6,10 @@ export type Data = string | Uint8Array;
 /** `Uint8Array<ArrayBuffer>`, which the DOM's functions take, also before TypeScript 5.7. */
 export type OwnBytes = ReturnType<Uint8Array["slice"]>;
 
-export interface Value {
+export declare abstract class Value {
   readonly data: OwnBytes;
   /** The data, decoded as UTF-8. Reading it throws `NOT_TEXT` if that would change the value. */
-  readonly text: string;
+  get text(): string; // As a class's getter, it is known to be missing in a copy.
 }
 
 export interface Znode extends Value {

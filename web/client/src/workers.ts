@@ -36,6 +36,7 @@ export async function runWorkers(
   const stop = (): void => stopper.abort();
   const errors: unknown[] = [];
   const throttled = new ThrottledJobs();
+  const entries = `${path.replace(/\/$/, "")}/entries/`;
 
   /** Runs the handler and gives a verdict, unless the job is cut short. Returns what it threw. */
   async function handle(job: ClaimedJob, claim: Claim): Promise<unknown> {
@@ -95,6 +96,10 @@ export async function runWorkers(
         if (error instanceof LostError || error instanceof OutcomeUnknownError) continue;
         // The entry has got a child, so it is skipped from now on.
         if (error instanceof RequestError && error.code === "NOT_EMPTY") continue;
+        if (error instanceof RequestError && error.code === "NO_AUTH" && error.path?.startsWith(entries)) {
+          console.error(`${error.path} is skipped: this client may not read it`);
+          continue;
+        }
         const isStop = isReasonOf(stopped, error) || isReasonOf(signal, error);
         if (!isStop && !(error instanceof ConnectionError)) errors.push(error);
         stop();

@@ -119,6 +119,10 @@ pub struct Dispatcher {
     /// The entries that have children. They could be neither finished nor set aside, so they are
     /// left alone until a child is deleted.
     skipped: BTreeSet<String>,
+    /// The entries that this client may not read. They are left to other clients.
+    unreadable: BTreeSet<String>,
+    /// One of those, which a worker fails with once no other entry is free.
+    unreported: Option<String>,
     /// Whether a claim has exceeded a quota, so that each further claim waits for another to end.
     is_over_quota: bool,
     /// How many claims have ended and freed quota that no new claim has tried to use yet.
@@ -151,6 +155,8 @@ impl Dispatcher {
             workers: Workers::default(),
             leftovers: Vec::new(),
             skipped: BTreeSet::new(),
+            unreadable: BTreeSet::new(),
+            unreported: None,
             is_over_quota: false,
             freed: 0,
             singles: 0,
@@ -190,9 +196,13 @@ impl Dispatcher {
     }
 
     /// Lists the head of the queue again, because watches leave out znodes that an ACL hides. Also
-    /// retries claims that exceeded a quota, because an operator may have freed space.
+    /// retries claims that a quota or an ACL has refused, because an operator may have changed it.
     pub fn refresh(&mut self) {
         (self.listing, self.is_over_quota) = (None, false);
+        // Until the end of the queue is reached, retrying them would delay the other entries.
+        if self.unreported.is_none() {
+            self.unreadable.clear();
+        }
     }
 
     /// Makes the status [`RecipeStatus::Idle`] as soon as [`Dispatcher::is_done`].
@@ -338,6 +348,11 @@ impl Dispatcher {
         }
     }
 
+    fn skip_unreadable(&mut self, name: String) {
+        self.unreadable.insert(name.clone());
+        self.unreported = Some(name);
+    }
+
     fn doubt(&mut self, id: u64) {
         if let Some(worker) = self.workers.get_mut(id) {
             worker.is_verified = false;
@@ -408,6 +423,8 @@ impl Steps for Dispatcher {
         }
         if parent == self.entries {
             self.skipped.remove(name);
+            self.unreadable.remove(name);
+            self.unreported.take_if(|unreported| unreported == name);
         } else if path::parent(parent) == self.entries {
             self.skipped.remove(path::name(parent));
         }

@@ -49,7 +49,8 @@ impl Dispatcher {
             self.freed = self.freed.max(usize::from(!listing.has_claims()));
             ids.truncate(self.freed);
         }
-        let free = listing.free().filter(|name| !self.skipped.contains(*name));
+        let is_skipped = |name| self.skipped.contains(name) || self.unreadable.contains(name);
+        let free = listing.free().filter(|name| !is_skipped(*name));
         let names: Vec<&str> = free.take(ids.len()).collect();
         if let Some(after) = listing.horizon().filter(|_| names.len() < ids.len()) {
             let page = List {
@@ -59,6 +60,12 @@ impl Dispatcher {
                 ..List::default()
             };
             return Some((Request::List(page), Step::ListingEntries));
+        }
+        if let ([id, ..], []) = (&ids[..], &names[..])
+            && let Some(name) = self.unreported.take()
+        {
+            self.fail(&[*id], Error::NoAuth, join(&self.entries, &name), out);
+            return None;
         }
         ids.truncate(names.len());
         let mut requests = Vec::new();
@@ -160,6 +167,9 @@ impl Dispatcher {
         let may_get_room = self.freed > 0 || self.listing.as_ref().is_none_or(Listing::has_claims);
         match (claims.refusal, names.first()) {
             (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.is_over_quota = true,
+            (Some((CHECK, Error::NoAuth)), Some(name)) if claims.ids.len() == 1 => {
+                self.skip_unreadable(name.clone());
+            }
             (Some((CHECK, error)), Some(name)) => {
                 self.batch_refused(claims.ids, error, join(&self.entries, name), out);
             }

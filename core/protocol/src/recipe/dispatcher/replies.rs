@@ -89,7 +89,7 @@ impl Dispatcher {
         }
     }
 
-    fn fail(&mut self, ids: &[u64], error: Error, path: String, out: &mut Events) {
+    pub(super) fn fail(&mut self, ids: &[u64], error: Error, path: String, out: &mut Events) {
         for id in ids {
             self.abandon(*id, JobEvent::Failed(error, path.clone()), out);
         }
@@ -175,6 +175,10 @@ impl Dispatcher {
                 let value = data.clone().unwrap_or_default();
                 (worker.job, worker.entry_czxid) = (Some(value.clone()), stat.czxid);
                 out.emit((id, JobEvent::Taken { name, value, token }));
+            }
+            Err(Error::NoAuth) => {
+                worker.is_orphaned = true;
+                self.skip_unreadable(name);
             }
             Err(error) if !is_gone => self.fail(&[id], *error, join(&self.entries, &name), out),
             _ => worker.is_orphaned = true,
