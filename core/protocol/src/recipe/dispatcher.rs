@@ -121,7 +121,7 @@ pub struct Dispatcher {
     skipped: BTreeSet<String>,
     /// The entries that this client may not read. They are left to other clients.
     unreadable: BTreeSet<String>,
-    /// One of those, which a worker fails with once no other entry is free.
+    /// One of those, which is tried again once no other entry is free.
     unreported: Option<String>,
     /// Whether a claim has exceeded a quota, so that each further claim waits for another to end.
     is_over_quota: bool,

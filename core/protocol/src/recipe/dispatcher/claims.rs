@@ -51,7 +51,7 @@ impl Dispatcher {
         }
         let is_skipped = |name| self.skipped.contains(name) || self.unreadable.contains(name);
         let free = listing.free().filter(|name| !is_skipped(*name));
-        let names: Vec<&str> = free.take(ids.len()).collect();
+        let mut names: Vec<&str> = free.take(ids.len()).collect();
         if let Some(after) = listing.horizon().filter(|_| names.len() < ids.len()) {
             let page = List {
                 path: self.entries.clone(),
@@ -61,11 +61,11 @@ impl Dispatcher {
             };
             return Some((Request::List(page), Step::ListingEntries));
         }
-        if let ([id, ..], []) = (&ids[..], &names[..])
-            && let Some(name) = self.unreported.take()
+        if names.is_empty()
+            && let Some(unreadable) = self.unreported.take()
         {
-            self.fail(&[*id], Error::NoAuth, join(&self.entries, &name), out);
-            return None;
+            // If that is refused again, the worker fails.
+            names.extend(listing.free().find(|name| *name == unreadable));
         }
         ids.truncate(names.len());
         let mut requests = Vec::new();
@@ -167,7 +167,9 @@ impl Dispatcher {
         let may_get_room = self.freed > 0 || self.listing.as_ref().is_none_or(Listing::has_claims);
         match (claims.refusal, names.first()) {
             (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.is_over_quota = true,
-            (Some((CHECK, Error::NoAuth)), Some(name)) if claims.ids.len() == 1 => {
+            (Some((CHECK, Error::NoAuth)), Some(name))
+                if claims.ids.len() == 1 && !self.unreadable.contains(name) =>
+            {
                 self.skip_unreadable(name.clone());
             }
             (Some((CHECK, error)), Some(name)) => {
