@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::thread::sleep;
 
 use otterkeeper_rig::wire::{Jute, Wire};
-use otterkeeper_tests::process::{Cluster, metric, skip, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, metric, skip, wait_until};
 
 /// The first file in a folder whose name ends like this.
 pub(crate) fn file_in(folder: &Path, ending: &str) -> PathBuf {
@@ -193,7 +193,15 @@ fn flip_in_memory(process: u32, value: &str) -> Option<()> {
 
 #[test]
 fn a_leader_with_corrupt_memory_hands_over_and_reloads_its_files() {
-    let mut cluster = Cluster::start_secure(3, "compact-entries = 10\nkeep-entries = 0");
+    let mut cluster = Cluster::prepare_secure(3, "compact-entries = 10\nkeep-entries = 0");
+    let program = cluster.folder().join("otterkeeper");
+    fs::copy(binary(), &program).unwrap();
+    cluster.set_binary(&program);
+    cluster.run_all();
+    cluster.init();
+    // An upgrade replaces the program's file.
+    fs::remove_file(&program).unwrap();
+    cluster.set_binary(Path::new(&binary()));
     let leader = cluster.wait_for_leader();
     let absent = (leader + 1) % 3;
     cluster.kill(absent);
@@ -220,6 +228,8 @@ fn a_leader_with_corrupt_memory_hands_over_and_reloads_its_files() {
     cluster.wait_for_log(leader, "restarting to reload the data");
     wait_for_finding(&cluster, leader, "memory", 1, false);
     assert_ne!(cluster.wait_for_leader(), leader);
+    let name = fs::read_to_string(format!("/proc/{}/comm", cluster.process(leader)));
+    assert_eq!(name.unwrap(), "otterkeeper\n");
     assert!(
         cluster
             .command(leader, "get /primary")

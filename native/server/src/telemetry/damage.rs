@@ -52,7 +52,8 @@ impl Damage {
         match self {
             Self::Directory => {
                 "this member acknowledges nothing, and loses its data when it stops. Put the \
-                 directory back, or run `otterkeeper backup` and then replace the member"
+                 directory back, or correct what keeps it from being reached. Only if it is lost, \
+                 run `otterkeeper backup` and then replace the member"
             }
             Self::Identity | Self::Log | Self::Mark | Self::Snapshot => {
                 "this member is replacing it from memory, so do not restart it. If this lasts, run \

@@ -19,7 +19,7 @@ pub(super) const COMMANDS: [&str; 12] = [
 /// Runs a command at the server of the shell's session, with its logins.
 pub(super) async fn run(session: &Session<'_>, words: &[String]) -> Result<(), Failure> {
     session.require_open()?;
-    let mut command = Command::new(std::env::current_exe()?);
+    let mut command = Command::from(otterkeeper_server::os::restart::own_program()?);
     session.pass_to(command.args(words).as_std_mut());
     if !io::stdin().is_terminal() {
         // If the input is a pipe, it holds the shell's further lines, which the command must not

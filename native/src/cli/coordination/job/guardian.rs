@@ -39,13 +39,7 @@ const LONGEST_SLEEP: Duration = Duration::from_millis(200);
 /// environment and streams. Its words follow on the socket, because a kill by the job's name must
 /// not hit the guardian.
 pub(super) fn command(socket: &UnixStream) -> io::Result<Command> {
-    // Linux keeps this link valid when an upgrade replaces the file.
-    let program = if cfg!(target_os = "linux") {
-        "/proc/self/exe".into()
-    } else {
-        env::current_exe().unwrap_or_default()
-    };
-    let mut command = Command::new(program);
+    let mut command = otterkeeper_server::os::restart::own_program()?;
     command.arg0(OsStr::from_bytes(NAME.to_bytes())).arg(ROLE);
     // A stopped guardian would have no shell to continue it.
     let stops = [Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
