@@ -16,4 +16,5 @@ mod streams;
 mod supervision;
 mod terminal;
 mod tools;
+mod undo;
 mod watch;

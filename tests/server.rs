@@ -4,6 +4,7 @@
 mod addresses;
 mod api;
 mod applications;
+mod audit;
 mod bursts;
 mod busy_clients;
 mod causes;

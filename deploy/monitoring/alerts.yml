@@ -15,19 +15,34 @@ groups:
         annotations:
           summary: No member of {{ $labels.job }} is running.
           action: Start the members. If the cluster was removed on purpose, silence this for a day.
-      - alert: OtterkeeperNoLeader
-        expr: max by (cluster, namespace, job) (otterkeeper_has_leader) == 0
+      - alert: OtterkeeperNotServing
+        # During an upgrade from 0.2.0, some members do not export the first metric.
+        expr: max by (cluster, namespace, job) (otterkeeper_ready or otterkeeper_has_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: The cluster has no leader and cannot accept writes.
-          action: Start the members that are down. `otterkeeper cluster status` lists them.
-      - alert: OtterkeeperOnlyDeletes
-        expr: max by (cluster, namespace, job) (otterkeeper_only_deletes) == 1
-        labels: { severity: critical }
+          summary: No member of {{ $labels.job }} serves clients.
+          action: Run `otterkeeper doctor`, which says what the members are waiting for.
+      - alert: OtterkeeperWritesRefused
+        expr: sum by (cluster, namespace, job, reason) (increase(otterkeeper_writes_refused_total[5m])) > 0
+        labels:
+          severity: '{{ if match "_full$" $labels.reason }}critical{{ else }}warning{{ end }}'
         annotations:
-          summary: Clients may only read and delete, because the disks of too many members are nearly full.
-          action: Free up space on the disks.
+          summary: "{{ $labels.job }} is refusing writes: {{ $labels.reason }}."
+          action: Run `otterkeeper doctor` for the remedy.
+      - alert: OtterkeeperQuotaExceeded
+        expr: max by (cluster, namespace, job, path) (otterkeeper_quota_exceeded) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.path }} has reached its quota."
+          action: Delete data, or raise the quota.
+      - alert: OtterkeeperMemberBusy
+        expr: rate(otterkeeper_serving_thread_cpu_seconds_total[2m]) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The thread that serves the clients of {{ $labels.instance }} is more than 80% busy.
+          action: Run `otterkeeper cluster top`. Rebalance or limit the clients, or add learners for reads. More cores do not help.
       - alert: OtterkeeperMemberDown
         expr: >
           (up{job="otterkeeper"} or up{app_kubernetes_io_name="otterkeeper"}
@@ -85,12 +100,6 @@ groups:
         annotations:
           summary: The tree of {{ $labels.job }} uses 80% or more of what the memory budget allows.
           action: Run `otterkeeper doctor` as an administrator to see the largest subtrees.
-      - alert: OtterkeeperTreeFull
-        expr: max by (cluster, namespace, job) (otterkeeper_tree_full) == 1
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.job }} refuses writes that grow the tree."
-          action: Delete znodes, or give every member more memory and raise `memory-bytes`.
       - alert: OtterkeeperDamage
         expr: otterkeeper_damaged == 1
         for: 2m
@@ -130,12 +139,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is close to its open file limit."
           action: Raise LimitNOFILE.
-      - alert: OtterkeeperQuotaExceeded
-        expr: otterkeeper_quota_exceeded == 1
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.path }} exceeds its quota."
-          action: Delete data, or raise the quota.
       - alert: OtterkeeperWrongClock
         expr: otterkeeper_stamp_ahead_seconds > 60
         for: 5m

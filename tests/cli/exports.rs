@@ -299,11 +299,6 @@ fn a_copy_fails_if_it_would_lose_a_hash_a_counter_or_a_ttl() {
     line.run(&["delete", "/own/n-0000000000", ann]);
     let counted = line.run(&["export", "/own", ann]);
     assert_eq!(refused(&counted, &["--to=/b"], "names may repeat"), Some(0));
-    let far = counted.replace("\"children_made\":1", "\"children_made\":20000000");
-    assert_eq!(
-        refused(&far, &["--to=/c", "--unverified"], "above"),
-        Some(0)
-    );
 
     line.run(&["create", "-t1h", "/ttl"]);
     line.run(&["create", "/d"]);

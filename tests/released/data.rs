@@ -13,6 +13,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::thread;
 
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
@@ -26,8 +27,8 @@ use otterkeeper_server::storage::identity::DataDir;
 use otterkeeper_server::storage::snapshots::Snapshots;
 use otterkeeper_server::storage::wal::{SEGMENT_BYTES, Wal};
 use otterkeeper_tests::process::{
-    Cluster, Request as HttpRequest, Socket, binary, lock_fixed_ports, metric, otterkeeper, skip,
-    temp_folder, wait_until,
+    Cluster, Request as HttpRequest, Socket, binary, feed, lock_fixed_ports, metric, otterkeeper,
+    skip, temp_folder, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -385,6 +386,10 @@ fn restore(archive: &str, source: &Fixture) {
     cluster.wait(0);
     wait_for_level(&cluster, 0, FEATURE_LEVEL.into());
     assert_restored(&cluster.member(0).http, source);
+    let preview = ["import", &backup, "/", "--keep-existing", "--dry-run"];
+    let preview = otterkeeper(&[&preview[..], &["--server", &cluster.member(0).http]].concat());
+    let text = String::from_utf8_lossy(&preview.stdout);
+    assert!(text.contains("keeping / (same data)"), "{preview:?}");
 }
 
 fn assert_restored(server: &str, source: &Fixture) {
@@ -466,6 +471,38 @@ fn import_and_export(name: &str) -> String {
     }
     assert_eq!(then.len(), now.len());
     exported
+}
+
+#[test]
+fn at_level_6_an_import_fails_if_another_client_takes_a_used_number() {
+    let (_ports, mut cluster) = RESTORED_0_1_1.prepare();
+    RESTORED_0_1_1.start(&mut cluster, 0..3);
+    wait_for_level(&cluster, 0, LEVEL);
+    let server = &cluster.member(0).http;
+    let run = |words: &[&str], input: &str| feed(server, words, input.as_bytes());
+    run(&["multi", "create /q", "create -s /q/job-"], "");
+    let export = run(&["export", "/q"], "").1;
+    let export = export.replace("\"children_made\":1", "\"children_made\":30000");
+    let import = |to| run(&["import", "-", "--unverified", "--to", to], &export);
+    assert_eq!(import("/alone").0, Some(0));
+    let next = run(&["create", "-s", "/alone/job-"], "").1;
+    assert_eq!(next, "Created /alone/job-0000030000\n");
+
+    let mut producer = Socket::open(server);
+    producer.ask(json!({ "op": "connect" }));
+    let (code, _, complaint) = thread::scope(|scope| {
+        let importing = scope.spawn(|| import("/shared"));
+        while !importing.is_finished() {
+            producer.ask(
+                json!({ "op": "create", "path": "/shared/new-", "mode": "persistent_sequential" }),
+            );
+        }
+        importing.join().unwrap()
+    });
+    assert!(
+        code == Some(1) && complaint.contains("used sequence numbers"),
+        "{complaint}"
+    );
 }
 
 #[test]

@@ -192,10 +192,13 @@ fn an_extended_write_is_stored_as_a_standard_one_with_modifiers() {
 #[test]
 fn neither_frames_nor_commands_of_version_1_hold_extended_operations() {
     let path_and_version = [2, b'/', b'a', 1];
-    // `Check` is the fifth operation.
-    for (position, is_valid) in (4..9).map(|position| (position, position == 4)) {
+    // `Check` is the fifth operation. Frames can hold the seventh, which came with level 7.
+    for (position, is_valid) in (4..11).map(|position| (position, position == 4)) {
         let frame = [&[1, 7, 1, position][..], &path_and_version].concat();
-        assert_eq!(client::decode_client(&frame).is_ok(), is_valid);
+        assert_eq!(
+            client::decode_client(&frame).is_ok(),
+            is_valid || position == 6
+        );
         let command = [&[1, 3, 1, 1, 1, 0, 0, position][..], &path_and_version].concat();
         assert_eq!(wire::decode_log_command(&command).is_ok(), is_valid);
     }

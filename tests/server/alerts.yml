@@ -19,7 +19,7 @@ tests:
         eval_time: 9m
         exp_samples:
           - { labels: '{alertname="OtterkeeperMemberBehind", namespace="lagging"}', value: 1 }
-          - { labels: '{alertname="OtterkeeperNoLeader", namespace="leaderless"}', value: 1 }
+          - { labels: '{alertname="OtterkeeperNotServing", namespace="leaderless"}', value: 1 }
           - { labels: '{alertname="OtterkeeperClusterDown", namespace="deleted"}', value: 1 }
           - { labels: '{alertname="OtterkeeperClusterDown", namespace="crashed"}', value: 1 }
           - { labels: '{alertname="OtterkeeperMemberDown", namespace="crashed"}', value: 1 }

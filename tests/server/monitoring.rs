@@ -1,5 +1,5 @@
 //! What an operator sees: the dashboard and the alerts of `deploy/monitoring` in a real Prometheus,
-//! ZooKeeper's `/commands`, and the audit log.
+//! and ZooKeeper's `/commands`.
 
 use core::time::Duration;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use std::thread::sleep;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Cluster, Process, Signal, binary, free_address, hello, http, limit_files, otterkeeper, signal,
-    temp_folder, wait_until, word,
+    temp_folder, wait_until,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -236,7 +236,7 @@ fn a_cluster_that_loses_members_alerts() {
         firing.contains("OtterkeeperMemberDown")
             && firing.contains("OtterkeeperMemberLost")
             && firing.contains("OtterkeeperNoFailureTolerance")
-            && !firing.contains("OtterkeeperNoLeader")
+            && !firing.contains("OtterkeeperNotServing")
     };
     wait_until(
         "a member is lost, but not the leader",
@@ -244,7 +244,80 @@ fn a_cluster_that_loses_members_alerts() {
         is_degraded,
     );
     cluster.kill(1);
-    prometheus.wait_for("OtterkeeperNoLeader");
+    prometheus.wait_for("OtterkeeperNotServing");
+    cluster.kill(2);
+    prometheus.wait_for("OtterkeeperClusterDown");
+}
+
+#[test]
+fn every_alert_has_a_test() {
+    for line in shipped("alerts.yml").lines() {
+        if let Some(alert) = line.trim().strip_prefix("- alert: ") {
+            let source = include_str!("monitoring.rs");
+            assert!(source.contains(&format!("\"{alert}\"")), "{alert}");
+        }
+    }
+}
+
+fn doctor(server: &str) -> (bool, String) {
+    let output = otterkeeper(&["doctor", "--server", server]);
+    let findings = String::from_utf8(output.stdout).expect("text");
+    (output.status.success(), findings)
+}
+
+#[test]
+#[ignore = "needs Prometheus: cargo xtask test full"]
+fn a_restored_cluster_that_lacks_its_members_alerts() {
+    let mut cluster = Cluster::start(3);
+    let backup = cluster.folder().join("backup").display().to_string();
+    run(&cluster.member(0).http, &["backup", &backup]);
+    for number in 0..3 {
+        cluster.kill(number);
+        fs::remove_dir_all(cluster.data(number)).expect("it is there");
+    }
+    let data = format!("--data={}", cluster.data(0).display());
+    let restored = otterkeeper(&["restore", "--no-wait", &backup, "--id=1", &data]);
+    assert!(restored.status.success(), "{restored:?}");
+    cluster.run_all();
+    let prometheus = Prometheus::start(&cluster);
+    prometheus.wait_for_series("otterkeeper_has_leader == 1", 1);
+    prometheus.wait_for_series("otterkeeper_ready == 0", 3);
+    prometheus.wait_for("OtterkeeperNotServing");
+    assert!(!doctor(&cluster.servers()).0);
+}
+
+#[test]
+#[ignore = "needs Prometheus: cargo xtask test full"]
+fn a_hard_quota_and_a_busy_thread_alert() {
+    let cluster = Cluster::start(1);
+    let server = cluster.member(0);
+    // The load of a test cannot count on a whole core.
+    let prometheus = Prometheus::start_with(&cluster, &[("[2m]) > 0.8", "[5s]) > 0.1")]);
+    run(&server.http, &["create", "/app"]);
+    run(&server.http, &["quota", "set", "-N", "2", "/app"]);
+    run(&server.http, &["create", "/app/last"]);
+    prometheus.wait_for("OtterkeeperQuotaExceeded");
+    prometheus.wait_for_series("otterkeeper_quota_limit_znodes == 2", 1);
+    assert!(!prometheus.alerts().contains("OtterkeeperWritesRefused"));
+    for words in [["create", "/app/more"], ["multi", "create /app/more"]] {
+        let output = otterkeeper(&[&words[..], &["--server", &server.http]].concat());
+        assert!(!output.status.success());
+    }
+    prometheus.wait_for_series(
+        r#"otterkeeper_writes_refused_total{reason="quota"} == 2"#,
+        1,
+    );
+    prometheus.wait_for_series(r#"ALERTS{reason="quota", severity="warning"}"#, 1);
+    let (_, findings) = doctor(&server.http);
+    assert!(
+        findings.contains("reached or exceeded in /app"),
+        "{findings}"
+    );
+    assert!(findings.contains("s ago (quota)"), "{findings}");
+
+    let _load = load(&server.zk, &["-c=4", "-w=64", "--reads=100"]);
+    prometheus.wait_for("OtterkeeperMemberBusy");
+    prometheus.wait_for_series("process_cpu_seconds_total > 0", 1);
 }
 
 #[test]
@@ -285,7 +358,11 @@ fn a_server_that_runs_short_alerts() {
     cluster.set_flags(vec!["--disk-reserve-bytes=9000000000000000000".into()]);
     cluster.run(0);
     prometheus.wait_for("OtterkeeperDiskNearlyFull");
-    prometheus.wait_for("OtterkeeperOnlyDeletes");
+    let refuse = || {
+        let _ = otterkeeper(&["create", "-s", "/refused-", "--server", &server]);
+        prometheus.query(r#"ALERTS{reason="disk_full", severity="critical"}"#)
+    };
+    wait_until("refused writes alert", refuse, |series| series.len() == 1);
 }
 
 #[test]
@@ -379,57 +456,6 @@ fn commands_say_what_zookeepers_do() {
 }
 
 #[test]
-fn the_audit_log_has_each_change_and_its_author() {
-    let folder = temp_folder();
-    let (log, old) = (
-        folder.path().join("audit.log"),
-        folder.path().join("audit.log.1"),
-    );
-    let flag = format!("--audit-log={}", log.display());
-    let cluster = Cluster::start_with(1, &[&flag]);
-    let server = &cluster.member(0).http;
-    let ann = ["--auth", "digest:ann:otter"];
-    run(server, &[&["create", "/audited", "x"][..], &ann].concat());
-    run(server, &["get", "/audited"]);
-    run(server, &["set", "/audited", "y"]);
-    let refused = ["delete", "/audited", "--version=7", "--server", server];
-    assert!(!otterkeeper(&refused).status.success());
-    run(
-        server,
-        &[
-            "backup",
-            &folder.path().join("backup").display().to_string(),
-        ],
-    );
-    let read = |file: &Path| fs::read_to_string(file).unwrap_or_default();
-    let lines = wait_until(
-        "the log has four lines",
-        || read(&log),
-        |lines| lines.matches('\n').count() >= 4,
-    );
-    for (line, expected) in lines.lines().zip([
-        "user=127.0.0.1,ann\tip=127.0.0.1\toperation=create\tznode=/audited\tznode_type=persistent\tresult=success",
-        "user=127.0.0.1\tip=127.0.0.1\toperation=setData\tznode=/audited\tresult=success",
-        "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/audited\tresult=failure",
-        "ip=127.0.0.1\toperation=POST /api/v1/backup\tresult=invoked",
-    ]) {
-        assert!(line.ends_with(expected), "{lines}");
-    }
-
-    // Log rotation moves the old log away, and then signals the server.
-    fs::rename(&log, &old).unwrap();
-    signal(cluster.process(0), Signal::HUP);
-    let write = || {
-        run(server, &["set", "/audited", "z"]);
-        read(&log)
-    };
-    wait_until("a new log has the change", write, |lines| {
-        lines.contains("operation=setData")
-    });
-    assert_eq!(word(&cluster.member(0).zk, "ruok"), "imok");
-}
-
-#[test]
 #[ignore = "needs Prometheus: cargo xtask test full"]
 fn a_second_cluster_alerts() {
     let cluster = super::lifecycle::needlessly_restored();
@@ -442,9 +468,10 @@ fn a_full_tree_damage_and_an_old_copy_alert() {
     use crate::storage::{memory, scrub};
 
     let full = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    let prometheus = Prometheus::start(&full);
     memory::run_away(&full.member(0).zk, "/item-", 100_000, memory::SEQUENTIAL);
-    Prometheus::start(&full).wait_for("OtterkeeperTreeNearlyFull");
-    Prometheus::start(&full).wait_for("OtterkeeperTreeFull");
+    prometheus.wait_for("OtterkeeperTreeNearlyFull");
+    prometheus.wait_for_series(r#"ALERTS{reason="memory_full", severity="critical"}"#, 1);
     Prometheus::start(&scrub::without_directory()).wait_for("OtterkeeperDamage");
     Prometheus::start(&super::copies::two_old_copies()).wait_for("OtterkeeperOldCopy");
 }

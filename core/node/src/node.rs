@@ -36,7 +36,7 @@ pub use self::boot::sync_mark::reaches_mark_with;
 pub use self::cause::{CloseCause, RefusalCause};
 #[doc(hidden)]
 pub use self::clients::WRITE_LIMIT;
-pub use self::clients::{ConnView, Deferred};
+pub use self::clients::{Author, ConnView, Deferred};
 pub use self::io::{
     Admin, Boot, BootError, Candidacy, Damage, DataNow, DiskSpace, NodeInput, NodeOutput, Note,
     PeerReport, ReadNow, SavePart, SnapshotImage, SnapshotStage,
@@ -365,7 +365,10 @@ impl Node {
             && let Some(input) = waiting.next()
         {
             self.replica.spent += match &input {
-                NodeInput::Client { request, .. } => self.replica.machine.cost_of_request(request),
+                NodeInput::Client { conn, request, .. } => {
+                    self.clients.note_author(*conn);
+                    self.replica.machine.cost_of_request(request)
+                }
                 _ => 1,
             };
             self.receive_input(input, effects);
@@ -504,6 +507,19 @@ impl Node {
     /// the next step, and holds back the connection's later outputs until it has sent it.
     pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         self.clients.take_deferred(conn)
+    }
+
+    /// From now on, keeps the senders of requests for [`Self::take_authors`].
+    #[doc(hidden)]
+    pub fn record_authors(&mut self) {
+        self.clients.record_authors();
+    }
+
+    /// The sender of each request that [`Self::handle_bounded`] has taken from its queue, in order.
+    /// There is none if the request was ignored, because its connection had been closed.
+    #[doc(hidden)]
+    pub fn take_authors(&mut self) -> Vec<Option<Author>> {
+        self.clients.take_authors()
     }
 
     /// Asks, of each connection with a backlog of events, whether its socket is still full. Such a

@@ -131,10 +131,10 @@ impl Request {
         self.any_op(Op::is_extension)
     }
 
-    /// Whether it has an [`Op::Require`].
+    /// Whether any of its operations [needs feature level 7](Op::needs_level_7).
     #[must_use]
-    pub fn has_condition(&self) -> bool {
-        self.any_op(Op::is_condition)
+    pub fn needs_level_7(&self) -> bool {
+        self.any_op(Op::needs_level_7)
     }
 
     fn any_op(&self, is_wanted: fn(&Op) -> bool) -> bool {

@@ -337,12 +337,12 @@ fn largest_subtrees(status: &Status) -> Option<Finding> {
     Some((Level::Warning, text))
 }
 
-/// Subtrees that hold more than their quota.
+/// Subtrees that have reached their quota.
 fn quotas(leader: &Status) -> Option<Finding> {
     let over = &leader.quotas_exceeded;
     (!over.is_empty()).then(|| {
         let text = format!(
-            "quota exceeded in {}: check `otterkeeper quota get`, then delete data or raise the quota",
+            "quota reached or exceeded in {}: check `otterkeeper quota get`, then delete data or raise the quota",
             over.join(", ")
         );
         (Level::Warning, text)

@@ -53,6 +53,7 @@ use self::builder::Builder;
 use self::delivery::Delivery;
 use self::handle::{Client, TOUCH_EVERY};
 use crate::os::service_manager;
+use crate::telemetry::audit;
 use crate::telemetry::disconnections::DisconnectionLog;
 use crate::telemetry::durations::{COMMITS, LEADERLESS};
 use crate::telemetry::incidents::{Incident, note};
@@ -95,13 +96,16 @@ impl<S: Storage, N: Transport> Driver<S, N> {
     /// A driver for `node`, and the handle for connections, links and operators. `connections`
     /// limits the clients.
     pub fn new(
-        node: Node,
+        mut node: Node,
         clock: Clock,
         connections: usize,
         disk: Arc<DiskStatus>,
         storage: S,
         network: N,
     ) -> (Self, NodeHandle) {
+        if audit::is_on() {
+            node.record_authors();
+        }
         let commit = node.view().commit();
         let builder = Builder::start(Arc::clone(&disk)).ok();
         let handle = NodeHandle::new(node, clock, connections, disk);
@@ -204,6 +208,11 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         node.handle_bounded(now, self.inputs.drain(..), &mut waiting, &mut self.outputs);
         let taken = before - queues.clients.len();
         queues.count_stepped(taken);
+        for author in node.take_authors() {
+            if let Some(audited) = queues.audits.pop_front().flatten() {
+                audited.set_author(author);
+            }
+        }
         self.handle
             .count(|counters| counters.requests += taken as u64);
         shared.flight.look(node.view());
@@ -429,6 +438,15 @@ async fn let_ready_tasks_run() {
         Poll::Pending
     })
     .await;
+}
+
+impl<S, N> Drop for Driver<S, N> {
+    /// The writes that are still unanswered get their lines in the audit log.
+    fn drop(&mut self) {
+        for client in self.handle.shared.clients.borrow_mut().values_mut() {
+            client.waiting.clear();
+        }
+    }
 }
 
 fn log_transfer(last: Index, stage: SnapshotStage) {

@@ -146,7 +146,9 @@ impl Launch {
         start::load_local_token(&mut server);
         // One thread owns the node and every connection, so that they need no locks.
         let runtime = tokio::runtime::LocalRuntime::new()?;
-        match runtime.block_on(serve(server, self.source, self.follower, peer_proxy)) {
+        let ending = runtime.block_on(serve(server, self.source, self.follower, peer_proxy));
+        audit::wait_for_last_lines();
+        match ending {
             Ok(Ending::Stop) => Ok(ExitCode::SUCCESS),
             Ok(Ending::Reload(reason)) => {
                 drop(last_lines);
@@ -187,6 +189,7 @@ async fn serve(
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     pauses::start()?;
+    crate::os::started();
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
     let unusable = || unusable(&server);

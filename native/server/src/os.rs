@@ -23,6 +23,8 @@ pub(crate) mod uncached;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::sync::OnceLock;
+use std::time::SystemTime;
 
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::statvfs::statvfs;
@@ -98,6 +100,12 @@ pub(crate) fn free_bytes(path: &Path) -> Option<u64> {
     // The types of the fields differ between systems.
     #[allow(clippy::useless_conversion)]
     Some(u64::from(disk.blocks_available()).saturating_mul(disk.fragment_size().into()))
+}
+
+/// The time of the first call, which the server makes when it starts.
+pub(crate) fn started() -> SystemTime {
+    static STARTED: OnceLock<SystemTime> = OnceLock::new();
+    *STARTED.get_or_init(SystemTime::now)
 }
 
 /// What this process has used so far.

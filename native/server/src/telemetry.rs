@@ -15,6 +15,8 @@ pub(crate) mod logging;
 pub(crate) mod members;
 pub(crate) mod old_server;
 pub(crate) mod pauses;
+pub(crate) mod refused_writes;
+pub(crate) mod serving_thread;
 pub(crate) mod step_delay;
 pub(crate) mod troubles;
 pub(crate) mod zookeeper_metrics;

@@ -160,10 +160,10 @@ export function trouble({ browser }) {
       servers.run("setquota", "-n", "1", "/customer");
       const follower = ((await servers.leads()) % 3) + 1;
       const page = await visit(story, servers.home(follower));
-      await says(page, "live-findings", "quota exceeded in (hidden)");
+      await says(page, "live-findings", "quota reached or exceeded in (hidden)");
       for (const route of ["status", "cluster"]) assert.doesNotMatch(await (await servers.ask(follower, route)).text(), /customer/);
       await signIn(page, { token: TOKEN });
-      await says(page, "live-findings", "quota exceeded in /customer");
+      await says(page, "live-findings", "quota reached or exceeded in /customer");
     });
 
     test("without a majority, the cluster and the znodes say why", async (story) => {

@@ -11,7 +11,7 @@ use self::clients::Clients;
 use self::machines::{Machines, runbook, runbooks, skip_if_unchanged};
 
 /// The sections that the tests below follow.
-const FOLLOWED: [&str; 15] = [
+const FOLLOWED: [&str; 16] = [
     "add-a-learner",
     "add-a-member",
     "back-up",
@@ -26,6 +26,7 @@ const FOLLOWED: [&str; 15] = [
     "restore-a-backup",
     "salvage-a-damaged-directory",
     "save-the-writes-of-a-halted-member",
+    "undo-a-deletion",
     "with-zookeepers-reconfig",
 ];
 
@@ -156,6 +157,27 @@ fn the_writes_of_a_halted_member_are_saved() {
     assert!(saved.contains("precious"), "{saved}");
     let outcome = clients.finish(&machines);
     assert!(outcome.missing.is_empty() && !outcome.lock_was_lost);
+}
+
+#[test]
+fn a_deletion_is_undone() {
+    if skip_if_unchanged(&["undo-a-deletion"]) {
+        return;
+    }
+    let mut machines = Machines::start();
+    let put = |job| format!("otterkeeper queue put /mail/jobs {job}\n");
+    machines
+        .operator
+        .type_in(&["a", "b", "c"].map(put).concat());
+    machines.follow("back-up");
+    machines.operator.type_in("otterkeeper delete -r /mail");
+    machines.operator.type_in(&put("d"));
+    let output = machines.follow("undo-a-deletion");
+    let manual = include_str!("../../../docs/recovery.md");
+    for line in output.lines() {
+        assert!(manual.contains(line), "{output}");
+    }
+    assert!(output.contains("2 znodes created"), "{output}");
 }
 
 #[test]

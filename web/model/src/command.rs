@@ -545,6 +545,7 @@ fn typed_op(op: &Op) -> String {
         Op::SetAcl { path, acl, .. } => format!("setAcl {path} {}", acl::text(acl)),
         Op::Check { path, version } => format!("check {path} {version}"),
         Op::Require { path, .. } => format!("check {path}"),
+        Op::RaiseCounter { path, .. } => format!("raiseCounter {path}"),
         Op::CreateIfNotExists { path, .. } => format!("createIfNotExists {path}"),
         Op::CheckNotExists { path, version } => format!("checkNotExists {path} {version}"),
         Op::RemoveRecursive { path, .. } => format!("deleteall {path}"),

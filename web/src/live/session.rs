@@ -130,7 +130,7 @@ fn input(handle: &ModelHandle, input: Input) {
     let mut outputs = Vec::new();
     with(|Session { client, .. }| match input {
         // Below feature level 7, a read just before the write stands in for the condition.
-        Input::Call { id, request } if request.has_condition() => {
+        Input::Call { id, request } if request.needs_level_7() => {
             client.call_for_recipe(now(), id, request, &mut outputs);
         }
         input => client.handle(now(), input, &mut outputs),

@@ -4,6 +4,7 @@
 
 mod attach;
 mod auth;
+mod authors;
 mod backlogs;
 mod commands;
 mod confirmations;
@@ -33,6 +34,7 @@ use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 
+pub use self::authors::Author;
 use self::backlogs::Backlogs;
 use self::commands::{CommandOrigin, Commands};
 use self::confirmations::Confirmations;
@@ -95,6 +97,8 @@ pub(super) struct Clients {
     defers_from: Option<usize>,
     /// The replies that the driver has yet to collect, oldest first.
     deferred: VecDeque<(ConnId, Deferred)>,
+    /// The senders of the step's requests, if the driver wants them.
+    authors: Option<Vec<Option<Author>>>,
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
@@ -141,6 +145,7 @@ impl Clients {
             work_before_step: 0,
             defers_from: None,
             deferred: VecDeque::new(),
+            authors: None,
             rates: Rates::default(),
             only_deletes: false,
             tree_limit: TreeLimit::new(),

@@ -326,8 +326,8 @@ impl WriteRequest {
         }
     }
 
-    pub(crate) fn has_condition(&self) -> bool {
-        self.operations().iter().any(Op::is_condition)
+    pub(crate) fn needs_level_7(&self) -> bool {
+        self.operations().iter().any(Op::needs_level_7)
     }
 
     /// Whether it has one of ClickHouse Keeper's operations.

@@ -146,12 +146,15 @@ impl Limits {
         Ok(())
     }
 
-    /// Whether the usage exceeds a soft or a hard limit.
+    /// Whether the usage has reached a hard limit, or exceeds a soft one that has no hard one.
     #[must_use]
     pub fn is_exceeded(&self, used: Usage) -> bool {
-        let beyond = |limit: Option<i64>, used| limit.is_some_and(|limit| limit < used);
+        let is_beyond = |hard: Option<i64>, soft: Option<i64>, used| match hard {
+            Some(hard) => hard <= used,
+            None => soft.is_some_and(|soft| soft < used),
+        };
         let (soft, hard) = (self.soft, self.hard);
-        beyond(hard.0.or(soft.0), used.count) || beyond(hard.1.or(soft.1), used.bytes)
+        is_beyond(hard.0, soft.0, used.count) || is_beyond(hard.1, soft.1, used.bytes)
     }
 }
 
@@ -241,11 +244,11 @@ mod tests {
         check((9, 101), (0, -1), true);
         check((9, 10), (0, 5), true);
         check((i64::MAX, 0), (1, 0), false);
-        assert!(limits.is_exceeded(Usage { count: 6, bytes: 0 }));
+        assert!(limits.is_exceeded(Usage { count: 5, bytes: 0 }));
         assert!(
             !limits.is_exceeded(Usage {
                 count: 2,
-                bytes: 100
+                bytes: 99
             }),
             "the hard limit is the limit"
         );

@@ -70,6 +70,10 @@ pub(crate) enum ZnodeOp<'a> {
         path: &'a str,
         condition: Condition,
     },
+    RaiseCounter {
+        path: &'a str,
+        next: u32,
+    },
     #[serde(skip)]
     CreateIfNotExists {
         path: &'a str,
@@ -118,6 +122,7 @@ impl ZnodeOp<'_> {
             | Self::SetAcl { path, .. }
             | Self::Check { path, .. }
             | Self::Require { path, .. }
+            | Self::RaiseCounter { path, .. }
             | Self::CreateIfNotExists { path, .. }
             | Self::CheckNotExists { path, .. }
             | Self::RemoveRecursive { path, .. } => path,
@@ -184,6 +189,7 @@ impl<'a> From<&'a Op> for ZnodeOp<'a> {
                 ref path,
                 condition,
             } => Self::Require { path, condition },
+            &Op::RaiseCounter { ref path, next } => Self::RaiseCounter { path, next },
             Op::CreateIfNotExists {
                 path,
                 data,

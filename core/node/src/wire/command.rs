@@ -178,7 +178,7 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
             })
         }
         _ => match decode_older(bytes)? {
-            command if command.operations().iter().any(Op::is_condition) => {
+            command if command.operations().iter().any(Op::needs_level_7) => {
                 Err(WireError::Malformed)
             }
             command => Ok(command),

@@ -685,7 +685,8 @@ fn op_fields(op: &Op) -> Fields {
             fields
         }
         // Frames have no name for these, so a server would refuse the request.
-        Op::CreateIfNotExists { .. }
+        Op::RaiseCounter { .. }
+        | Op::CreateIfNotExists { .. }
         | Op::CheckNotExists { .. }
         | Op::RemoveRecursive { .. }
         | Op::Invalid => Fields::default(),

@@ -7,6 +7,7 @@
 
 pub(crate) mod salvage;
 
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
@@ -21,6 +22,7 @@ use crate::base::map::Key;
 use crate::request::Acl;
 use crate::service::command::Origin;
 use crate::service::machine::{Constants, Machine, Members, Retired};
+use crate::service::path;
 use crate::service::session::{Answers, Session, Sessions};
 use crate::service::tree::record::FIRST_TTL_LIKE;
 use crate::service::tree::{Loader, Record};
@@ -223,6 +225,8 @@ pub struct Rebuild {
     last_session: SessionId,
     /// Absent if the snapshot is only checked.
     loader: Option<Loader>,
+    /// If present, only this subtree and the quotas are loaded.
+    subtree: Option<String>,
     znodes: u64,
     /// The depth and the path of the last znode.
     last_key: (u64, Vec<u8>),
@@ -242,6 +246,18 @@ pub fn check(parts: impl Iterator<Item = Bytes>) -> Result<Counts, WireError> {
     })
 }
 
+/// Checks a whole snapshot, but keeps only the subtree at `root` and the quotas. The result is good
+/// only for reading those.
+#[doc(hidden)]
+pub fn subtree(parts: impl Iterator<Item = Bytes>, root: &str) -> Result<Machine, WireError> {
+    let mut rebuild = Rebuild::new();
+    rebuild.subtree = Some(root.into());
+    for part in parts {
+        rebuild.add(&part)?;
+    }
+    rebuild.finish()
+}
+
 /// What a snapshot holds.
 #[doc(hidden)]
 pub struct Counts {
@@ -259,6 +275,7 @@ impl Rebuild {
             totals: None,
             last_session: SessionId(0),
             loader: Some(Loader::default()),
+            subtree: None,
             znodes: 0,
             last_key: (0, Vec::new()),
         }
@@ -342,20 +359,27 @@ impl Rebuild {
     fn add_znode(&mut self, kind: u8, bytes: &[u8]) -> Option<()> {
         let (record, facts, data) = Record::parse(bytes)?;
         let (key, data_len) = (record.key(), data.map_or(0, <[u8]>::len));
-        let (depth, path) = &mut self.last_key;
+        let (depth, last) = &mut self.last_key;
         let tree = &mut self.machine.tree;
         // Ascending keys also rule out duplicates.
-        if (key.first, key.rest) <= (*depth, path)
+        if (key.first, key.rest) <= (*depth, last)
             || facts.has_ttl_like_session != (kind == MARKED_ZNODE)
             || !tree.restore(record, &facts, data_len)
         {
             return None;
         }
         *depth = key.first;
-        path.clear();
-        path.extend_from_slice(key.rest);
+        last.clear();
+        last.extend_from_slice(key.rest);
         self.znodes += 1;
-        if let Some(loader) = &mut self.loader {
+        let is_within = |root: &str| {
+            let rest = record.path().strip_prefix(root);
+            rest.is_some_and(|rest| root == "/" || rest.is_empty() || rest.starts_with('/'))
+        };
+        let is_wanted = |root| is_within(root) || is_within(path::QUOTA);
+        if let Some(loader) = &mut self.loader
+            && self.subtree.as_deref().is_none_or(is_wanted)
+        {
             tree.index_by_owner(record, &facts);
             loader.push(record, data_len);
         }

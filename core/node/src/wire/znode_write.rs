@@ -49,7 +49,9 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     // A new ACL fires no watch, so `explain` learns of it only from the whole command.
     let sets_acl = |op: &ZnodeOp<'_>| matches!(op, ZnodeOp::SetAcl { .. });
     let inherits = bytes.starts_with(&INHERITING_WRITE);
-    let is_too_new = |op: &ZnodeOp<'_>| !inherits && matches!(op, ZnodeOp::Require { .. });
+    let is_too_new = |op: &ZnodeOp<'_>| {
+        !inherits && matches!(op, ZnodeOp::Require { .. } | ZnodeOp::RaiseCounter { .. })
+    };
     if ops.all().iter().any(|op| sets_acl(op) || is_too_new(op)) {
         return None;
     }
@@ -257,7 +259,7 @@ mod tests {
             let once = once.map(|(number, answered)| Numbers { number, answered });
             let request = request_of(change.clone(), once);
             let (session, epoch) = (SessionId(number / 3), Index(number / 2));
-            let inherits = inherits || request.has_condition();
+            let inherits = inherits || request.needs_level_7();
             let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, inherits, &mut BytesMut::new());
             let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request: request.clone(), inherits };
             prop_assert_eq!(&bytes, &encode_log_command(&command));

@@ -105,7 +105,7 @@ impl Client {
             && let Some(next) = self.waiting.pop_front()
         {
             // A server that announces no level could not decode it.
-            if self.level == 0 && next.request.has_condition() {
+            if self.level == 0 && next.request.needs_level_7() {
                 self.answer_unsent(next.id, Err(Error::Unimplemented), out);
                 continue;
             }

@@ -35,7 +35,7 @@ kinds! {
     ReconfigJoining, ReconfigLeaving, ReconfigMembers, ReconfigWithVersion,
     CreateIfNotExists, CheckNotExists, RemoveRecursive, InvalidOperation, ExtendedMulti,
     FilteredList, ExtendedMultiRead,
-    Sessionless, Require, CreateInheriting,
+    Sessionless, Require, CreateInheriting, RaiseCounter,
 }
 
 /// A set of kinds of requests.
@@ -161,6 +161,7 @@ impl RequestKinds {
             Op::SetAcl { .. } => RequestKind::SetAcl,
             Op::Check { .. } => RequestKind::Check,
             Op::Require { .. } => RequestKind::Require,
+            Op::RaiseCounter { .. } => RequestKind::RaiseCounter,
             Op::CreateIfNotExists { .. } => RequestKind::CreateIfNotExists,
             Op::CheckNotExists { .. } => RequestKind::CheckNotExists,
             Op::RemoveRecursive { .. } => RequestKind::RemoveRecursive,

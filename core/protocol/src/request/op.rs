@@ -68,6 +68,14 @@ pub enum Op {
         /// What must hold.
         condition: Condition,
     },
+    /// Makes a znode's next sequence number at least this high, as if children had come and gone.
+    /// It needs the permissions for that, and feature level 7. It fires no watch.
+    RaiseCounter {
+        /// The path of the znode.
+        path: String,
+        /// The lowest number that its next sequential child may get.
+        next: u32,
+    },
     /// Creates a znode, or succeeds without a change if it exists.
     #[serde(skip)]
     CreateIfNotExists {
@@ -152,11 +160,11 @@ impl Op {
         Request::Multi([Self::require(self.path(), condition), self].into())
     }
 
-    /// Whether it is an [`Op::Require`].
+    /// Whether it is an [`Op::Require`] or an [`Op::RaiseCounter`].
     #[must_use]
     #[inline]
-    pub const fn is_condition(&self) -> bool {
-        matches!(self, Self::Require { .. })
+    pub const fn needs_level_7(&self) -> bool {
+        matches!(self, Self::Require { .. } | Self::RaiseCounter { .. })
     }
 
     /// The path of the znode that the operation changes or checks.
@@ -170,6 +178,7 @@ impl Op {
             | Self::SetAcl { path, .. }
             | Self::Check { path, .. }
             | Self::Require { path, .. }
+            | Self::RaiseCounter { path, .. }
             | Self::CreateIfNotExists { path, .. }
             | Self::CheckNotExists { path, .. }
             | Self::RemoveRecursive { path, .. } => path,
@@ -187,7 +196,8 @@ impl Op {
             | Self::SetData { .. }
             | Self::SetAcl { .. }
             | Self::Check { .. }
-            | Self::Require { .. } => false,
+            | Self::Require { .. }
+            | Self::RaiseCounter { .. } => false,
             Self::CreateIfNotExists { .. }
             | Self::CheckNotExists { .. }
             | Self::RemoveRecursive { .. }
@@ -207,6 +217,7 @@ impl Op {
             | Self::SetAcl { .. }
             | Self::Check { .. }
             | Self::Require { .. }
+            | Self::RaiseCounter { .. }
             | Self::CheckNotExists { .. }
             | Self::RemoveRecursive { .. }
             | Self::Invalid => 0,

@@ -56,6 +56,7 @@ pub(crate) fn most_reply_bytes(ops: &[Op]) -> u64 {
         Op::Delete { .. }
         | Op::Check { .. }
         | Op::Require { .. }
+        | Op::RaiseCounter { .. }
         | Op::CheckNotExists { .. }
         | Op::RemoveRecursive { .. }
         | Op::Invalid => (0, false),

@@ -127,7 +127,8 @@ fn split_op(op: Op) -> (Op, Modifier) {
         | Op::SetData { .. }
         | Op::SetAcl { .. }
         | Op::Check { .. }
-        | Op::Require { .. } => (op, Modifier::Plain),
+        | Op::Require { .. }
+        | Op::RaiseCounter { .. } => (op, Modifier::Plain),
         Op::CreateIfNotExists {
             path,
             data,

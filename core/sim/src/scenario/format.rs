@@ -227,6 +227,7 @@ fn op_text(op: &Op) -> String {
         Op::CreateIfNotExists { path, data, .. } => {
             format!("create-if-not-exists {path}{}", value(data))
         }
+        Op::RaiseCounter { path, .. } => format!("raise-counter {path}"),
         Op::CheckNotExists { path, .. } => format!("check-not-exists {path}"),
         Op::RemoveRecursive { path, .. } => format!("remove-recursive {path}"),
         Op::Invalid => "invalid".into(),

@@ -6,6 +6,7 @@ use otterkeeper_api::status::Warning;
 
 use crate::driver::NodeHandle;
 use crate::telemetry::incidents::{Incident, last_age};
+use crate::telemetry::refused_writes;
 
 /// For how long a refusal is reported.
 const RECENT: Duration = Duration::from_secs(60);
@@ -36,6 +37,10 @@ pub(super) fn current(node: &NodeHandle) -> Vec<Warning> {
         Some(Warning::new(Warning::REFUSED_CLIENTS, message))
     });
     let mut warnings = Vec::from_iter(refusals);
+    let refused = refused_writes::warnings();
+    warnings.extend(refused.map(|message| Warning::new("refused_writes", message)));
+    let busy = node.thread_load().warning();
+    warnings.extend(busy.map(|message| Warning::new("busy_thread", message)));
     let (count, limit) = node.connections_and_limit();
     if count >= limit.saturating_mul(NEARLY_FULL_PERCENT).div_ceil(100) {
         let message = format!(

@@ -8,15 +8,15 @@ use std::time::Instant;
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::node::{Node, NodeOutput, RefusalCause};
-use otterkeeper_node::request::{Error, Reply};
+use otterkeeper_node::request::Error;
 
 use super::builder::{Builder, Built, Job};
 use super::config_znode;
 use super::handle::{Client, Shared, Waiting};
 use crate::api::refusal_cause;
 use crate::net::socket::closes_at_once;
-use crate::telemetry::audit::Audited;
 use crate::telemetry::incidents::{Incident, note};
+use crate::telemetry::refused_writes;
 
 /// The delivery of one step's outputs.
 pub(super) struct Delivery<'a> {
@@ -151,8 +151,11 @@ fn deliver(
                 if request.operation.is_write() && reply.result.is_ok() {
                     shared.flow.borrow().record_write(took);
                 }
+                if let Some(cause) = cause.filter(|_| request.operation.is_write()) {
+                    refused_writes::note(cause);
+                }
                 if let Some(audited) = request.audited {
-                    record(audited, conn, &reply, &shared.node.borrow());
+                    audited.record(&reply);
                 }
             }
             let stored = || config_znode::stored(&shared.node);
@@ -203,10 +206,4 @@ pub(super) fn too_long(node: &Node) -> String {
     } else {
         format!("longer than {limit} bytes, the most that --request-bytes permits")
     }
-}
-
-/// Writes what a client has changed, or tried to change, to the audit log.
-fn record(audited: Audited, conn: ConnId, reply: &Reply, node: &Node) {
-    let (session, ids) = node.view().client(conn).unwrap_or_default();
-    audited.record(session, ids, reply);
 }

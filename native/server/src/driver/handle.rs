@@ -30,9 +30,10 @@ use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, ConnectionPermit};
 use super::traits::{ClientSink, PeerProbe};
 use crate::os::clock::Clock;
-use crate::telemetry::audit::Audited;
+use crate::telemetry::audit::{self, Audited};
 use crate::telemetry::durations::Operation;
 use crate::telemetry::flight_recorder::FlightRecorder;
+use crate::telemetry::serving_thread::ThreadLoad;
 use crate::telemetry::step_delay::StepDelays;
 use crate::telemetry::troubles::TroubleLog;
 
@@ -109,6 +110,7 @@ pub(super) struct Shared {
     pub(super) step_delays: StepDelays,
     pub(super) activity: Rc<Activity>,
     troubles: RefCell<TroubleLog>,
+    thread_load: RefCell<ThreadLoad>,
     started: Instant,
 }
 
@@ -117,6 +119,8 @@ pub(super) struct Shared {
 pub(super) struct Queues {
     pub(super) peers: Vec<NodeInput>,
     pub(super) clients: VecDeque<NodeInput>,
+    /// With an audit log: the record of each request in `clients`, if it is a write.
+    pub(super) audits: VecDeque<Option<Rc<Audited>>>,
     /// How many inputs have left `clients` for a step since the start.
     pub(super) stepped: u64,
     /// Connections with a read that was answered outside a step, for the next `Touched`.
@@ -154,7 +158,7 @@ pub(super) struct Waiting {
     pub(super) operation: Operation,
     pub(super) since: Instant,
     /// Its record for the audit log.
-    pub(super) audited: Option<Audited>,
+    pub(super) audited: Option<Rc<Audited>>,
 }
 
 /// Tells the node if an operator stops waiting before the request has ended.
@@ -253,6 +257,7 @@ impl NodeHandle {
                 step_delays: StepDelays::default(),
                 activity: Rc::new(Activity::new(Instant::now())),
                 troubles: RefCell::default(),
+                thread_load: RefCell::default(),
                 started: Instant::now(),
             }),
         }
@@ -419,10 +424,14 @@ impl NodeHandle {
             self.end_read(conn, client, &mut queues, since);
             return;
         }
+        let audited = Audited::of(&request);
+        if audit::is_on() {
+            queues.audits.push_back(audited.clone());
+        }
         client.waiting.push_back(Waiting {
             operation,
             since: *queues.since.get_or_insert_with(Instant::now),
-            audited: Audited::of(&request),
+            audited,
         });
         queues.push(client, NodeInput::Client { conn, tag, request });
         self.shared.disk.wakeup.notify_one();
@@ -666,6 +675,10 @@ impl NodeHandle {
     #[must_use]
     pub fn connections(&self) -> usize {
         self.shared.clients.borrow().len()
+    }
+
+    pub(crate) fn thread_load(&self) -> RefMut<'_, ThreadLoad> {
+        self.shared.thread_load.borrow_mut()
     }
 
     /// The last changes of the role, the term or the leader.

@@ -1,4 +1,4 @@
-//! Samples this member's disk, its pauses and its links once a second, and logs their troubles.
+//! Samples this member's disk, its pauses, its links and its load once a second, and logs troubles.
 
 use core::mem;
 use core::time::Duration;
@@ -11,8 +11,8 @@ use crate::driver::NodeHandle;
 use crate::peer::Peers;
 use crate::telemetry::durations::LOG_WRITES;
 use crate::telemetry::log_limit::Warnings;
-use crate::telemetry::pauses;
 use crate::telemetry::troubles::SAMPLE_EVERY;
+use crate::telemetry::{pauses, serving_thread};
 
 pub(super) async fn keep_sampling(peers: Peers, node: NodeHandle) {
     let warnings = Warnings::default();
@@ -47,5 +47,7 @@ pub(super) async fn keep_sampling(peers: Peers, node: NodeHandle) {
             }
         }
         node.activity().tick(Instant::now());
+        node.thread_load()
+            .sample(Instant::now(), serving_thread::cpu_time());
     }
 }

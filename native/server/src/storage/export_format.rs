@@ -8,6 +8,7 @@ pub mod writer;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Acl, CreateMode, Stat};
 use otterkeeper_node::service::quota::Limits;
 use serde::{Deserialize, Serialize};
@@ -184,6 +185,12 @@ impl ZnodeLine {
             },
             (None, None) => Ok(None),
         }
+    }
+
+    /// Whether this is the Stat of the same znode, and whether its data has the same zxid too.
+    pub fn matches(&self, stat: &Stat) -> (bool, bool) {
+        let is = |text: &str, zxid: Index| text.parse() == Ok(zxid.0);
+        (is(&self.czxid, stat.czxid), is(&self.mzxid, stat.mzxid))
     }
 
     /// The kind of znode to create.

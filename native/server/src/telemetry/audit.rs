@@ -1,20 +1,29 @@
 //! The audit log: which client changed what, and what administrators did. Its lines are those of
 //! ZooKeeper's, so that programs which read them keep working.
 
+use core::cell::Cell;
 use core::fmt::Write as _;
 use core::sync::atomic::{AtomicU64, Ordering};
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use otterkeeper_node::base::id::SessionId;
-use otterkeeper_node::request::{CreateMode, Identity, NodeRequest, Op, Reply, Request, Response};
+use otterkeeper_node::node::Author;
+use otterkeeper_node::request::{
+    CreateMode, Error, Identity, NodeRequest, Op, Reply, Request, Response,
+};
 use otterkeeper_node::service::acl;
 
 use super::logging::LineWriter;
+
+/// The most bytes that wait to be written. The largest transaction has about half as many.
+const WAITING_BYTES: u64 = 32 << 20;
+/// ZooKeeper's word for an operation whose outcome the line does not know.
+const UNKNOWN: &str = "invoked";
 
 static LOG: OnceLock<LineWriter> = OnceLock::new();
 /// How often reopening the file has been requested.
@@ -25,14 +34,24 @@ static REOPENED: AtomicU64 = AtomicU64::new(0);
 /// # Errors
 /// If the file cannot be opened.
 pub(crate) fn start(path: &Path) -> io::Result<()> {
-    let writer = LineWriter::start(Reopening {
+    let file = Reopening {
         path: path.to_owned(),
         file: open(path)?,
         reopened: REOPENED.load(Ordering::Relaxed),
-    })?;
+    };
+    let writer = LineWriter::with_limit(file, WAITING_BYTES)?;
     // There is one audit log in a process, so this is the first call.
     let _ = LOG.set(writer);
     Ok(())
+}
+
+pub(crate) fn is_on() -> bool {
+    LOG.get().is_some()
+}
+
+/// Call it before the process ends.
+pub(crate) fn wait_for_last_lines() {
+    LOG.get().map(LineWriter::wait_for_last_lines);
 }
 
 /// Opens the file again before the next line, because another program has moved it away.
@@ -45,9 +64,13 @@ pub(crate) fn lost_lines() -> u64 {
     LOG.get().map_or(0, LineWriter::lost)
 }
 
-/// The changes that a client has asked for, by their index in the request. A check in a multi is
-/// `None`.
-pub(crate) struct Audited(Vec<Option<Changed>>);
+/// A write that the audit log must show. If it is dropped without a reply, its lines say `invoked`.
+pub(crate) struct Audited {
+    /// By their index in the request. A check in a multi is `None`.
+    changes: Vec<Option<Changed>>,
+    /// Present from when the node has received the request, until its lines are written.
+    author: Cell<Option<Author>>,
+}
 
 struct Changed {
     operation: &'static str,
@@ -68,6 +91,7 @@ impl Changed {
                 Some(("znode_type", type_of(*mode).into())),
             ),
             Op::RemoveRecursive { .. } => ("removeRecursive", None),
+            Op::RaiseCounter { .. } => ("raiseCounter", None),
             Op::Check { .. } | Op::Require { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
                 return None;
             }
@@ -82,14 +106,14 @@ impl Changed {
 
 impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
-    pub(crate) fn of(request: &NodeRequest) -> Option<Self> {
+    pub(crate) fn of(request: &NodeRequest) -> Option<Rc<Self>> {
         LOG.get()?;
         let (NodeRequest::Standard(request) | NodeRequest::Sessionless { request, .. }) = request
         else {
             return None;
         };
         let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();
-        Some(Self(match request {
+        let changes = match request {
             Request::Write(op) => vec![Changed::of(op)],
             Request::Multi(ops) => all(ops),
             Request::Once(once) => all(once.change.ops()),
@@ -99,22 +123,38 @@ impl Audited {
                 detail: None,
             })],
             _ => return None,
-        }))
+        };
+        let author = Cell::new(None);
+        Some(Rc::new(Self { changes, author }))
+    }
+
+    pub(crate) fn set_author(&self, author: Option<Author>) {
+        self.author.set(author);
     }
 
     /// Writes a line for each change.
-    pub(crate) fn record(self, session: SessionId, ids: &[Identity], reply: &Reply) {
-        let session = format!("{:#x}", session.0);
-        let ip = ids.iter().find(|id| id.scheme == "ip");
-        let ip = ip.map_or("", |id| &id.id);
-        let users: Vec<&str> = ids.iter().map(acl::user).collect();
-        let users = users.join(",");
+    pub(crate) fn record(&self, reply: &Reply) {
         let results = match &reply.result {
             Ok(Response::Multi(results)) => results,
             result => core::slice::from_ref(result),
         };
-        let succeeded = results.iter().all(Result::is_ok);
-        for (place, changed) in self.0.iter().enumerate() {
+        let result = match reply.result {
+            Err(Error::OutcomeUnknown) => UNKNOWN,
+            _ if results.iter().all(Result::is_ok) => "success",
+            _ => "failure",
+        };
+        self.write(results, result);
+    }
+
+    fn write(&self, results: &[Result<Response, Error>], result: &str) {
+        let Some(author) = self.author.take() else {
+            return;
+        };
+        let (session, ids) = (format!("{:#x}", author.session.0), author.identities());
+        let ip = ids.iter().find(|id| id.scheme == "ip");
+        let ip = ip.map_or("", |id| &id.id);
+        let users = Vec::from_iter(ids.iter().map(name_of)).join(",");
+        for (place, changed) in self.changes.iter().enumerate() {
             let Some(changed) = changed else { continue };
             // Only the reply has the number of a sequential znode.
             let path = match results.get(place) {
@@ -129,9 +169,23 @@ impl Audited {
                 ("znode", path),
             ];
             fields.extend(changed.detail.iter().map(|(key, value)| (*key, &**value)));
-            fields.push(("result", if succeeded { "success" } else { "failure" }));
+            fields.push(("result", result));
             write_line(&fields);
         }
+    }
+}
+
+impl Drop for Audited {
+    fn drop(&mut self) {
+        self.write(&[], UNKNOWN);
+    }
+}
+
+fn name_of(id: &Identity) -> &str {
+    if id.scheme == acl::SUPER {
+        acl::SUPER
+    } else {
+        acl::user(id)
     }
 }
 

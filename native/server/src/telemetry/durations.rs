@@ -67,6 +67,7 @@ impl Operation {
             Op::SetAcl { .. }
             | Op::Check { .. }
             | Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CheckNotExists { .. }
             | Op::Invalid => Self::Other,
         };

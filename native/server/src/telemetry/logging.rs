@@ -9,7 +9,7 @@ use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, Write};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Instant;
@@ -21,8 +21,8 @@ use tracing_subscriber::{Registry, fmt, reload};
 
 /// The prefix of the names of all of Otterkeeper's crates, and so of their log targets.
 const OWN_TARGETS: &str = "otterkeeper";
-/// The maximum number of lines that wait to be written. Further ones are lost.
-const WAITING_LINES: usize = 10_000;
+/// The most bytes that wait to be written. Further lines are lost.
+const WAITING_BYTES: u64 = 2 << 20;
 /// How long the exiting process waits for the last lines to be written.
 const LAST_LINES_LIMIT: Duration = Duration::from_secs(1);
 
@@ -89,13 +89,14 @@ impl Drop for LastLines {
 /// The handle to the writer thread. It accepts one whole line at a time, and never blocks.
 #[derive(Clone)]
 pub struct LineWriter {
-    lines: SyncSender<Vec<u8>>,
+    lines: Sender<Vec<u8>>,
+    limit_bytes: u64,
     counts: Arc<Counts>,
 }
 
 #[derive(Default)]
 struct Counts {
-    waiting: AtomicU64,
+    waiting_bytes: AtomicU64,
     lost: AtomicU64,
 }
 
@@ -105,19 +106,30 @@ impl LineWriter {
     /// # Errors
     /// If the system refuses another thread.
     pub fn start(out: impl Write + Send + 'static) -> io::Result<Self> {
-        let (lines, queue) = sync_channel(WAITING_LINES);
+        Self::with_limit(out, WAITING_BYTES)
+    }
+
+    pub(super) fn with_limit(
+        out: impl Write + Send + 'static,
+        limit_bytes: u64,
+    ) -> io::Result<Self> {
+        let (lines, queue) = channel();
         let counts = Arc::<Counts>::default();
         let shared = Arc::clone(&counts);
         thread::Builder::new()
             .name("logging".into())
             .spawn(move || write_lines(out, &queue, &shared))?;
-        Ok(Self { lines, counts })
+        Ok(Self {
+            lines,
+            limit_bytes,
+            counts,
+        })
     }
 
     /// Waits until all lines are written, but not longer than a second.
     pub fn wait_for_last_lines(&self) {
         let until = Instant::now() + LAST_LINES_LIMIT;
-        while self.counts.waiting.load(Ordering::Acquire) != 0 && Instant::now() < until {
+        while self.counts.waiting_bytes.load(Ordering::Acquire) != 0 && Instant::now() < until {
             thread::sleep(Duration::from_millis(1));
         }
     }
@@ -130,9 +142,10 @@ impl LineWriter {
 
 impl Write for LineWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.counts.waiting.fetch_add(1, Ordering::AcqRel);
-        if self.lines.try_send(line.to_vec()).is_err() {
-            self.counts.waiting.fetch_sub(1, Ordering::AcqRel);
+        let (waiting, length) = (&self.counts.waiting_bytes, line.len() as u64);
+        let is_full = waiting.fetch_add(length, Ordering::AcqRel) >= self.limit_bytes;
+        if is_full || self.lines.send(line.to_vec()).is_err() {
+            waiting.fetch_sub(length, Ordering::AcqRel);
             self.counts.lost.fetch_add(1, Ordering::Relaxed);
         }
         Ok(line.len())
@@ -148,7 +161,9 @@ fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) 
     let mut reported = 0;
     for line in queue {
         let written = out.write_all(&line).is_ok();
-        counts.waiting.fetch_sub(1, Ordering::AcqRel);
+        counts
+            .waiting_bytes
+            .fetch_sub(line.len() as u64, Ordering::AcqRel);
         if !written {
             counts.lost.fetch_add(1, Ordering::Relaxed);
             continue;
@@ -184,19 +199,19 @@ mod tests {
 
     #[test]
     fn a_reader_that_hangs_or_fails_costs_only_lines() {
-        let (permissions, reader) = sync_channel(WAITING_LINES + 10);
-        let mut writer = LineWriter::start(Reader(reader)).unwrap();
+        const WAITING_LINES: u64 = 100;
+        let (permissions, reader) = channel();
+        let mut writer = LineWriter::with_limit(Reader(reader), 7 * WAITING_LINES).unwrap();
         for _ in 0..WAITING_LINES + 10 {
             writer.write_all(b"a line\n").unwrap();
         }
         let lost = |writer: &LineWriter| writer.counts.lost.load(Ordering::Relaxed);
-        // One line may be with the reader already.
-        assert!((9..=10).contains(&lost(&writer)), "{}", lost(&writer));
+        assert_eq!(lost(&writer), 10);
         let before = lost(&writer);
         permissions
             .send(Err(io::ErrorKind::StorageFull.into()))
             .unwrap();
-        for _ in 0..WAITING_LINES {
+        for _ in 1..WAITING_LINES {
             permissions.send(Ok(())).unwrap();
         }
         drop(LastLines(writer.clone()));

@@ -12,6 +12,7 @@ use otterkeeper_node::raft::message::SnapshotMeta;
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::wire::snapshot::{self, Counts};
 use otterkeeper_node::wire::{Rebuild, WireError};
+use otterkeeper_server::storage::export_format::writer::Frozen;
 use otterkeeper_server::storage::snapshots::file::{Reader, SnapshotDamage};
 use tokio::sync::mpsc::{Receiver, channel};
 use tokio::task::spawn_blocking;
@@ -44,7 +45,7 @@ impl Contents for Machine {
 /// Reads a file, or standard input for `-`.
 pub(super) fn read<T: Contents>(path: &Path) -> anyhow::Result<(SnapshotMeta, T)> {
     let (name, input) = whole_file::open(path)?;
-    parse(&name, input)
+    parse(&name, input, T::of)
 }
 
 /// Reads a server's response, and passes its bytes to `copy`.
@@ -58,7 +59,7 @@ pub(super) async fn receive<T: Contents>(
         chunks,
         current: Bytes::new(),
     };
-    let parsed = spawn_blocking(|| parse("the server's response", input));
+    let parsed = spawn_blocking(|| parse("the server's response", input, T::of));
     while let Some(chunk) = next_part(&mut body).await {
         let chunk = chunk.map_err(|error| anyhow!("{server} ended the backup early: {error}"))?;
         copy(&chunk)?;
@@ -70,7 +71,24 @@ pub(super) async fn receive<T: Contents>(
     parsed.await?
 }
 
-fn parse<T: Contents>(name: &str, input: impl Read + Send) -> anyhow::Result<(SnapshotMeta, T)> {
+/// Reads one subtree, which is all that the result holds.
+pub(super) fn read_subtree(
+    name: &str,
+    input: impl Read + Send,
+    root: &str,
+) -> anyhow::Result<Frozen> {
+    let (meta, machine) = parse(name, input, |parts| snapshot::subtree(parts, root))?;
+    if machine.tree().get(root).is_none() {
+        bail!("{name} has no znode {root}: it is from {}", date_of(&meta));
+    }
+    Ok(Frozen::unrestricted(machine, meta.last.index, root))
+}
+
+fn parse<T>(
+    name: &str,
+    input: impl Read + Send,
+    keep: impl FnOnce(&mut dyn Iterator<Item = Bytes>) -> Result<T, WireError>,
+) -> anyhow::Result<(SnapshotMeta, T)> {
     let explain = |error: io::Error| match SnapshotDamage::of(&error) {
         Some(flaw) => anyhow!("{name} is not an intact backup: {flaw}"),
         None => anyhow!("cannot read {name}: {error}"),
@@ -86,7 +104,7 @@ fn parse<T: Contents>(name: &str, input: impl Read + Send) -> anyhow::Result<(Sn
     }
     let reader = Reader::open(input).map_err(explain)?;
     let meta = reader.meta.clone();
-    let contents = reader.feed(T::of).map_err(explain)?;
+    let contents = reader.feed(keep).map_err(explain)?;
     let contents = contents
         .map_err(|error| anyhow!("{name} does not contain valid cluster state: {error}"))?;
     Ok((meta, contents))
@@ -94,11 +112,15 @@ fn parse<T: Contents>(name: &str, input: impl Read + Send) -> anyhow::Result<(Sn
 
 /// What a backup holds, in one line.
 pub(super) fn summary(meta: &SnapshotMeta, Counts { znodes, sessions }: Counts) -> String {
-    let date = httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_micros(meta.stamp.0));
+    let date = date_of(meta);
     format!(
         "{znodes} znodes and {sessions} sessions, as of {date} (zxid {:#x})",
         meta.last.index.0
     )
+}
+
+fn date_of(meta: &SnapshotMeta) -> String {
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_micros(meta.stamp.0))
 }
 
 /// A response as a blocking reader.

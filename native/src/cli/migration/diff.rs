@@ -1,4 +1,4 @@
-//! `diff`: compares two subtrees, or one with a file of `export`.
+//! `diff`: compares two subtrees, or one with an export or a backup.
 
 use core::hash::BuildHasher;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,10 +13,11 @@ use serde_json::json;
 use similar::TextDiff;
 
 use super::export::lines_of;
-use super::export_file::{ExportFile, below};
+use super::export_file::{ExportFile, below, unwritable};
 use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::remote::Session;
 
 /// Compare the data, ACLs and types of the znodes in two subtrees. The exit code is 1 if they
@@ -26,8 +27,8 @@ pub(crate) struct Args {
     /// Root of a subtree.
     #[arg(value_parser = present_znode)]
     path: String,
-    /// What to compare it with: the root of another subtree (starting with a slash), a file written
-    /// by `export`, or `-` for standard input.
+    /// What to compare it with: the root of another subtree (starting with a slash), an export, a
+    /// backup that has the same path, or `-` for standard input.
     #[arg(value_name = "PATH|FILE")]
     other: String,
     /// `other`, if it is a file.
@@ -38,7 +39,10 @@ pub(crate) struct Args {
 impl Args {
     pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
         if !self.other.starts_with('/') {
-            let file = ExportFile::open(Path::new(&self.other), input)?;
+            let mut file = ExportFile::open(Path::new(&self.other), input)?;
+            if file.is_backup() {
+                file = file.subtree(&self.path, false)?;
+            }
             file.check(false)?;
             self.in_file = Some(file);
         }
@@ -57,7 +61,13 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     } = args;
     let old = of_cluster(session, &path).await?;
     let new = match in_file {
-        None => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?).await?,
+        None => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?)
+            .await
+            .inspect_err(|_| {
+                if Path::new(&other).is_file() {
+                    errln!("a path with a leading slash names a znode: pass a file as `- < FILE`");
+                }
+            })?,
         Some(file) => file,
     };
     let (old, new) = differing(&old, &new)?;
@@ -85,7 +95,6 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 }
 
 async fn of_cluster(session: &Session<'_>, root: &str) -> Result<ExportFile, Failure> {
-    let unwritable = |error| Failure::Usage(format!("cannot write a temporary file: {error}"));
     let file = tempfile::tempfile().map_err(unwritable)?;
     let mut out = BufWriter::new(&file);
     match lines_of(session, root, &mut out).await {

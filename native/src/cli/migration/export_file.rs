@@ -1,16 +1,22 @@
 //! A file that `export` wrote, as `import` and `diff` read it: once to check it, and again for its
-//! znodes, so that it need not fit into memory.
+//! znodes, so that it need not fit into memory. A subtree of a backup becomes such a file first.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Seek};
+use std::io::{self, BufRead, BufReader, BufWriter, Seek, Write};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use otterkeeper_node::service::path;
 use otterkeeper_server::os::text_file::text_of;
+use otterkeeper_server::storage::export_format::writer::relative;
 use otterkeeper_server::storage::export_format::{
     Checksum, End, FORMAT, FORMAT_1, Head, Kind, Line,
 };
+use otterkeeper_server::storage::snapshots::file::MAGIC;
 
+use serde_json::json;
+
+use super::backup_file;
 use crate::cli::args::payload::{StandardInput, refuse_commands};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::whole_file::is_standard;
@@ -53,6 +59,69 @@ impl ExportFile {
             Ok(file) => Ok(Self { name, file }),
             Err(error) => Err(Failure::Usage(format!("cannot read {name}: {error}"))),
         }
+    }
+
+    pub(crate) fn is_backup(&self) -> bool {
+        let mut first = [0; MAGIC.len()];
+        self.file.read_exact_at(&mut first, 0).is_ok() && first == *MAGIC
+    }
+
+    /// Checks the whole export or backup, and copies its subtree at `root` into a temporary file.
+    pub(crate) fn subtree(&self, root: &str, unverified: bool) -> Result<Self, Failure> {
+        let file = tempfile::tempfile().map_err(unwritable)?;
+        let mut out = BufWriter::new(&file);
+        if self.is_backup() {
+            (&self.file)
+                .rewind()
+                .map_err(|error| self.unreadable(&error))?;
+            let frozen = backup_file::read_subtree(&self.name, &self.file, root);
+            let frozen = frozen.map_err(|error| Failure::Usage(error.to_string()))?;
+            frozen
+                .write(|part| out.write_all(&part))
+                .map_err(unwritable)?;
+        } else {
+            self.copy_subtree(root, unverified, &mut out)?;
+        }
+        out.flush().map_err(unwritable)?;
+        drop(out);
+        Ok(Self::of(self.name.clone(), file))
+    }
+
+    /// Writes format 1, which needs no last line.
+    fn copy_subtree(
+        &self,
+        root: &str,
+        unverified: bool,
+        out: &mut impl Write,
+    ) -> Result<(), Failure> {
+        let whole = self.check(unverified)?.root;
+        let within = |name: &str| relative(root, &below(&whole, name)).map(str::to_owned);
+        let mut write = |line| writeln!(out, "{line}").map_err(unwritable);
+        write(json!({ "otterkeeper_export": FORMAT_1, "root": root, "zxid": "0" }))?;
+        let mut has_root = false;
+        for line in self.lines()? {
+            match line? {
+                Line::Znode(line) if let Some(path) = within(&line.path) => {
+                    has_root |= path.is_empty();
+                    let mut line = line;
+                    line.path = path;
+                    write(json!(line))?;
+                }
+                Line::Quota(line) if let Some(path) = within(&line.quota) => {
+                    let mut line = line;
+                    line.quota = path;
+                    write(json!(line))?;
+                }
+                _ => {}
+            }
+        }
+        let why = || {
+            format!(
+                "{} has no znode {root}: it is an export of {whole}",
+                self.name
+            )
+        };
+        has_root.then_some(()).ok_or_else(|| Failure::Usage(why()))
     }
 
     /// Reads the whole file. With `unverified`, its end may be missing or not match the rest.
@@ -150,8 +219,7 @@ impl ExportFile {
 
     /// All lines that are not blank, from the beginning of the file.
     fn texts(&self) -> Result<impl Iterator<Item = Result<NumberedText, Failure>>, Failure> {
-        let unreadable =
-            |error: io::Error| Failure::Usage(format!("cannot read {}: {error}", self.name));
+        let unreadable = |error: io::Error| self.unreadable(&error);
         let mut file = &self.file;
         file.rewind().map_err(unreadable)?;
         let mut reader = BufReader::new(file);
@@ -177,9 +245,17 @@ impl ExportFile {
         Ok(core::iter::from_fn(next))
     }
 
+    fn unreadable(&self, error: &io::Error) -> Failure {
+        Failure::Usage(format!("cannot read {}: {error}", self.name))
+    }
+
     fn wrong(&self, line: u64, why: &str) -> Failure {
         Failure::Usage(format!("{}, line {line}: {why}", self.name))
     }
+}
+
+pub(crate) fn unwritable(error: io::Error) -> Failure {
+    Failure::Usage(format!("cannot write a temporary file: {error}"))
 }
 
 /// A path of an export below a root, or below the name of a file.

@@ -1,9 +1,8 @@
-//! `import`: creates the znodes in a file of `export`, parents first, in atomic batches. Existing
-//! znodes stop the import unless `--overwrite` is given.
+//! `import`: creates the znodes of an export or a backup, parents first, in atomic batches.
 //!
-//! The import restores versions by writing the same values again, and sequence counters by creating
-//! and deleting children. Zxids, times and ephemeral znodes cannot be restored, which the final
-//! report says. A counter or a TTL that cannot be restored is a failure.
+//! A znode appears together with its sequence counter, so that a running application gets no used
+//! number. Versions are restored by writing the same values again. Zxids, times and ephemeral
+//! znodes cannot be restored, which the final report says. A lost counter or TTL is a failure.
 
 mod batch;
 mod catch_up;
@@ -11,28 +10,33 @@ mod checks;
 
 use std::path::PathBuf;
 
-use otterkeeper_node::request::Error;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::request::{Condition, Error, Op, Request};
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
 use serde_json::json;
 
-use self::batch::{Batch, Tally, Znode};
+use self::batch::{Batch, Progress, Tally, Znode};
 use self::catch_up::catch_up;
 use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
 use crate::cli::args::payload::StandardInput;
-use crate::cli::args::values::znode;
+use crate::cli::args::values::{present_znode, znode};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::console::progress::progress;
 use crate::cli::console::signals::Signals;
 use crate::cli::remote::Session;
 
-/// Create znodes from a file written by `export`.
+/// Create znodes from an export, or bring a subtree back from a backup.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Path under which the znodes are created, instead of their original path.
     #[arg(long, value_name = "PATH", value_parser = znode)]
     to: Option<String>,
+    /// Create only the znodes that are missing, and list those that exist. This undoes a deletion
+    /// while applications keep running.
+    #[arg(long, conflicts_with = "overwrite")]
+    keep_existing: bool,
     /// Replace the data and ACLs of existing znodes instead of stopping. Their type, such as
     /// persistent or container, does not change.
     #[arg(long)]
@@ -48,22 +52,40 @@ pub(crate) struct Args {
     /// were changed often.
     #[arg(long)]
     reset_versions: bool,
-    /// Check the file, and print how many znodes it would create and replace.
+    /// Check the file, and print how many znodes it would create, keep and replace.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// File written by `export`, or `-` for standard input.
+    /// File written by `export` or `backup`, or `-` for standard input.
     file: PathBuf,
+    /// Import only this subtree of the file. A backup needs it.
+    #[arg(value_parser = present_znode)]
+    path: Option<String>,
     #[arg(skip)]
     checked: Option<(ExportFile, Contents)>,
 }
 
 impl Args {
     pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
-        let file = ExportFile::open(&self.file, input)?;
+        let mut file = ExportFile::open(&self.file, input)?;
+        if let Some(path) = &self.path {
+            file = file.subtree(path, self.unverified)?;
+        } else if file.is_backup() {
+            let why = "this is a backup of the whole tree: name the subtree to bring back, as in \
+                       `otterkeeper import FILE /app`";
+            return Err(Failure::Usage(why.into()));
+        }
         let contents = file.check(self.unverified)?;
         self.checked = Some((file, contents));
         Ok(())
     }
+}
+
+/// What becomes of a znode that exists already.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Existing {
+    Refuse,
+    Keep,
+    Overwrite,
 }
 
 /// A checked file, and where its znodes go.
@@ -71,7 +93,9 @@ struct Import {
     file: ExportFile,
     contents: Contents,
     root: String,
-    overwrite: bool,
+    existing: Existing,
+    /// Whether the cluster has [`Op::RaiseCounter`].
+    raises_counters: bool,
     allows_incomplete: bool,
     resets_versions: bool,
     /// Whether the data and the ACL of `/` stay as they are.
@@ -84,7 +108,12 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let root = args.to.unwrap_or_else(|| contents.root.clone());
     let mut import = Import {
         root,
-        overwrite: args.overwrite,
+        existing: match (args.keep_existing, args.overwrite) {
+            (true, _) => Existing::Keep,
+            (_, true) => Existing::Overwrite,
+            _ => Existing::Refuse,
+        },
+        raises_counters: has_level_7(session).await?,
         allows_incomplete: args.allow_incomplete,
         resets_versions: args.reset_versions,
         keeps_root: false,
@@ -96,38 +125,43 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         import.contents.znodes -= import.contents.of_system;
     }
     import.check_file(session)?;
-    let (present, ttls_lost) = import.check_cluster(session).await?;
+    let (present, ttls_lost) = import.check_cluster(session, args.dry_run).await?;
     import.contents.znodes -= u64::from(import.keeps_root);
     if args.dry_run {
         let new = import.contents.znodes - present;
-        let text = format!("{new} znodes would be created, and {present} overwritten");
-        return session.print_or_json(text, &json!({ "made": new, "overwritten": present }));
-    }
-    let mut tally = Tally {
-        ephemeral: import.contents.ephemeral,
-        ttls_lost,
-        of_system: if without_system {
-            import.contents.of_system
+        let what = if args.keep_existing {
+            "kept"
         } else {
-            0
-        },
-        ..Tally::default()
-    };
+            "overwritten"
+        };
+        let text = format!("{new} znodes would be created, and {present} {what}");
+        return session.print_or_json(text, &json!({ "made": new, what: present }));
+    }
+    let mut done = Progress::default();
+    (done.tally.ephemeral, done.tally.ttls_lost) = (import.contents.ephemeral, ttls_lost);
+    if without_system {
+        done.tally.of_system = import.contents.of_system;
+    }
     let outcome = if session.is_shell() {
         // A signal ends the shell.
-        import.carry_out(session, &mut tally).await
+        import.carry_out(session, &mut done).await
     } else {
         let mut signals = Signals::listen();
         tokio::select! {
-            outcome = import.carry_out(session, &mut tally) => outcome,
+            outcome = import.carry_out(session, &mut done) => outcome,
             _ = signals.next() => Err(signals.failure()),
         }
     };
-    let done = tally.made + tally.overwritten;
-    let rest = match done {
+    let tally = done.tally;
+    let again = if args.overwrite {
+        "--overwrite"
+    } else {
+        "--keep-existing"
+    };
+    let rest = match tally.made + tally.overwritten {
         0 => "nothing was imported".to_owned(),
-        _ => format!(
-            "{done} of {} znodes were imported before the failure; repeat the command with --overwrite to continue",
+        done => format!(
+            "{done} of {} znodes were imported before the failure; repeat the command with {again} to continue",
             import.contents.znodes
         ),
     };
@@ -135,9 +169,15 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Ok(()) if tally.counters_lost > 0 && !args.allow_incomplete => {
             report(session, &tally)?;
             let why = "the znodes were imported, but not all sequence counters, so names may repeat: \
-                       repeat this with --overwrite, as a super user and with room under any \
+                       repeat this with --keep-existing, as a super user and with room under any \
                        quota, or accept it with --allow-incomplete";
             Err(session.refuse(Error::NoAuth, why))
+        }
+        Ok(()) if tally.counters_late > 0 && !args.allow_incomplete => {
+            report(session, &tally)?;
+            let why = "the znodes were imported, but another client may have got used sequence \
+                       numbers meanwhile; from feature level 7, that cannot happen";
+            Err(session.refuse(Error::NodeExists, why))
         }
         Ok(()) => report(session, &tally),
         Err(Failure::Refused { error, path }) => {
@@ -146,6 +186,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
                     "permission denied by the ACL of {path} or of its parent: authenticate as a super user with --auth"
                 ),
                 Error::NoNode => format!("the parent of {path} does not exist"),
+                Error::NodeExists => format!(
+                    "another client has just created {path}, which --keep-existing would allow for"
+                ),
                 error => session.explain(error, &path),
             };
             Err(session.refuse(error, &format!("{why}; {rest}")))
@@ -157,6 +200,12 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     }
 }
 
+async fn has_level_7(session: &Session<'_>) -> Result<bool, Failure> {
+    let probe = Request::Multi(vec![Op::require("/", Condition::Czxid(Index(0)))]);
+    let reply = session.call_with_retries(probe).await?;
+    Ok(reply.result != Err(Error::Unimplemented))
+}
+
 impl Import {
     /// Whether the znodes below `/zookeeper` of a whole tree are skipped, because the tree becomes
     /// part of another one.
@@ -164,28 +213,29 @@ impl Import {
         self.contents.root == "/" && self.root != "/"
     }
 
-    async fn carry_out(&self, session: &mut Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
-        self.create(session, tally).await?;
-        catch_up(session, self, tally).await?;
-        self.set_quotas(session, tally).await
+    async fn carry_out(
+        &self,
+        session: &mut Session<'_>,
+        done: &mut Progress,
+    ) -> Result<(), Failure> {
+        self.create(session, done).await?;
+        catch_up(session, self, done).await?;
+        self.set_quotas(session, &mut done.tally).await
     }
 
     /// Creates the znodes, and replaces data and ACLs of existing ones. Each batch is one
     /// transaction.
-    async fn create(&self, session: &Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
+    async fn create(&self, session: &Session<'_>, done: &mut Progress) -> Result<(), Failure> {
         let bar = progress(Some(self.contents.znodes), "znodes imported");
         let mut batch = Batch::default();
         for znode in self.znodes()? {
-            let znode = znode?;
-            if znode.path != "/" || !self.keeps_root {
-                batch.add(znode);
-            }
+            batch.add(znode?);
             if batch.is_full() {
                 bar.inc(batch.len());
-                batch.send(session, self.overwrite, tally).await?;
+                batch.send(session, self, done).await?;
             }
         }
-        batch.send(session, self.overwrite, tally).await?;
+        batch.send(session, self, done).await?;
         bar.finish_and_clear();
         Ok(())
     }
@@ -200,6 +250,10 @@ impl Import {
         for line in self.file.lines()? {
             if let Line::Quota(line) = line? {
                 let path = below(&self.root, &line.quota);
+                if self.existing == Existing::Keep && quota::limits(session, &path).await?.is_some()
+                {
+                    continue;
+                }
                 quota::replace(session, &path, &line.limits()).await?;
                 tally.quotas += 1;
             }
@@ -235,13 +289,16 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
          not restored: zxids and times, which now reflect this import",
         tally.made, tally.overwritten, tally.counters, tally.versions
     );
+    if tally.kept != 0 {
+        text.push_str(&format!("\nexisting znodes kept: {}", tally.kept));
+    }
     if tally.quotas != 0 {
         text.push_str(&format!("\nquotas set: {}", tally.quotas));
     }
     let lost = [
         (
             tally.ephemeral,
-            "ephemeral znodes, which belong to sessions of the other cluster",
+            "ephemeral znodes, which belong to their sessions",
         ),
         (
             tally.of_system,

@@ -186,7 +186,7 @@ impl<'a> Session<'a> {
 
     /// Conditions are the commands' own, so they need not fail below feature level 7.
     async fn send(&self, request: Request) -> Result<Reply, ClientError> {
-        if request.has_condition() {
+        if request.needs_level_7() {
             self.client.call_approximating(request).await
         } else {
             self.client.call(request).await

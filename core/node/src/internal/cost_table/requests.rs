@@ -54,6 +54,7 @@ pub(super) const fn dimensions(action: Action) -> (&'static [Dimension], bool) {
         | Kind::CreateTtlSequential
         | Kind::Check
         | Kind::Require
+        | Kind::RaiseCounter
         | Kind::Multi
         | Kind::Once
         | Kind::CreateIfNotExists
@@ -233,6 +234,10 @@ fn request(kind: RequestKind, scene: &Scene) -> NodeRequest {
         Kind::Check => write(scene, |path| Op::Check { path, version }),
         Kind::Require => write(scene, |path| {
             Op::require(path, Condition::MayDeleteChildren)
+        }),
+        Kind::RaiseCounter => write(scene, |path| Op::RaiseCounter {
+            path,
+            next: 1 << 30,
         }),
         Kind::CreateInheriting => write(scene, |path| {
             Op::create(format!("{path}-"), data(), CreateMode::Persistent).inheriting()

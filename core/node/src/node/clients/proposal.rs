@@ -22,6 +22,7 @@ impl WriteRequest {
             Op::Delete { .. }
             | Op::Check { .. }
             | Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => false,
@@ -36,6 +37,7 @@ impl WriteRequest {
             | Op::Delete { .. }
             | Op::Check { .. }
             | Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => false,
@@ -52,6 +54,7 @@ impl WriteRequest {
             | Op::Delete { .. }
             | Op::Check { .. }
             | Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => None,
@@ -102,7 +105,7 @@ impl WriteRequest {
                     true
                 }
                 Op::Create { acl, .. } => Acl::source(acl).is_some(),
-                op => op.is_condition(),
+                op => op.needs_level_7(),
             };
         }
         is_needed
@@ -110,7 +113,7 @@ impl WriteRequest {
 
     /// Why no command can hold it, if none can.
     pub(super) fn check_encoding(&self, inherits: bool) -> Result<(), Failure> {
-        if !inherits && self.has_condition() {
+        if !inherits && self.needs_level_7() {
             Err(RefusalCause::OldLevel.into())
         } else if (inherits || self.once().is_some()) && self.has_extension() {
             Err(Error::Unimplemented.into())

@@ -91,7 +91,7 @@ impl Clients {
             _ if !replica.accepts(&ids) => return self.refuse_unproved(conn, tag, replica),
             Request::Sync { path } => PendingReply::Sync(self.confirm(conn, replica), path),
             Request::AddWatch { .. } => PendingReply::Local(ids, request, None),
-            Request::Write(op) if !op.is_extension() && !op.is_condition() => {
+            Request::Write(op) if !op.is_extension() && !op.needs_level_7() => {
                 self.sessionless.begin(conn, replica.now);
                 // Below level 7, a confirmation shows that the link works and the tree is current.
                 let confirmation = if replica.machine.has_conditions() {

@@ -207,6 +207,7 @@ impl Growth {
             }
             Op::Check { .. }
             | Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => {}

@@ -137,6 +137,10 @@ impl<'a> Transaction<'a> {
                 self.require(path, *condition)?;
                 Ok(Response::Checked)
             }
+            ZnodeOp::RaiseCounter { path, next } => {
+                self.raise_counter(path, *next)?;
+                Ok(Response::Checked)
+            }
             ZnodeOp::CreateIfNotExists {
                 path,
                 data,
@@ -398,6 +402,20 @@ impl<'a> Transaction<'a> {
             None => self.write_facts(path, &facts),
         }
         Ok(facts.stat(self.tree.get(path).and_then(|znode| znode.data())))
+    }
+
+    fn raise_counter(&mut self, path: &str, next: u32) -> Result<(), Error> {
+        let next = i32::try_from(next).ok().filter(|_| path::is_valid(path));
+        let next = next.ok_or(Error::BadArguments)?;
+        let (place, mut facts) = self.find(path).ok_or(Error::NoNode)?;
+        self.permit(&facts, Acl::CREATE)?;
+        self.permit(&facts, Acl::DELETE)?;
+        // A counter that has wrapped around is negative, and beyond every such number.
+        if (0..next).contains(&facts.counter) {
+            facts.counter = next;
+            self.set_facts(path, place, facts);
+        }
+        Ok(())
     }
 
     fn check(&self, path: &str, version: i32) -> Result<(), Error> {

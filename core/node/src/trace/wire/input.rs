@@ -84,7 +84,7 @@ impl StoredInput {
             }
             NodeInput::Client { conn, tag, request } => match request {
                 NodeRequest::Standard(request)
-                    if !request.has_extension() && !request.has_condition() =>
+                    if !request.has_extension() && !request.needs_level_7() =>
                 {
                     Self::Client(conn, tag, request)
                 }

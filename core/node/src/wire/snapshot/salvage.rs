@@ -297,7 +297,7 @@ const fn use_of(op: &Op) -> Use {
         Op::Create { .. } | Op::CreateIfNotExists { .. } => Use::Create,
         Op::Delete { .. } => Use::Delete,
         Op::RemoveRecursive { .. } => Use::DeleteSubtree,
-        Op::SetData { .. } | Op::SetAcl { .. } => Use::Change,
+        Op::SetData { .. } | Op::SetAcl { .. } | Op::RaiseCounter { .. } => Use::Change,
         Op::Check { .. } | Op::Require { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
             Use::Check
         }

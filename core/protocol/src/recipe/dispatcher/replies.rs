@@ -89,7 +89,7 @@ impl Dispatcher {
         }
     }
 
-    pub(super) fn fail(&mut self, ids: &[u64], error: Error, path: String, out: &mut Events) {
+    fn fail(&mut self, ids: &[u64], error: Error, path: String, out: &mut Events) {
         for id in ids {
             self.abandon(*id, JobEvent::Failed(error, path.clone()), out);
         }
@@ -216,7 +216,7 @@ impl Dispatcher {
                 self.doubt(*id);
                 let verdict = self.workers.get(*id).and_then(|worker| worker.verdict);
                 // After an edit of the claim or the entry, the verdict is sent again.
-                if (error == Error::NoNode || op.is_condition())
+                if (error == Error::NoNode || matches!(op, Op::Require { .. }))
                     && verdict.is_some_and(|verdict| verdict != Verdict::GiveBack)
                 {
                     self.abandon(*id, JobEvent::Lost, out);

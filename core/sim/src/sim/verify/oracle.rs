@@ -121,7 +121,8 @@ impl Oracle {
             match op {
                 Op::Check { .. } | Op::Require { .. } | Op::SetAcl { .. } => {}
                 // The workload's clients cannot send these.
-                Op::CreateIfNotExists { .. }
+                Op::RaiseCounter { .. }
+                | Op::CreateIfNotExists { .. }
                 | Op::CheckNotExists { .. }
                 | Op::RemoveRecursive { .. }
                 | Op::Invalid => {}

@@ -420,7 +420,11 @@ impl Client {
 
     fn new_recipe_call(&mut self, mut request: Request) -> Input {
         if Flaw::VerdictByName.is(self.flaw) {
-            for op in request.ops_mut().iter_mut().filter(|op| op.is_condition()) {
+            for op in request
+                .ops_mut()
+                .iter_mut()
+                .filter(|op| matches!(op, Op::Require { .. }))
+            {
                 let (path, version) = (op.path().into(), -1);
                 *op = Op::Check { path, version };
             }

@@ -324,8 +324,14 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
         let (limits, arrival) = (&exchange.limits, &exchange.arrival);
         // Without a node, the handler refuses it.
         let node = limits.node().filter(|_| is_limited);
-        let place =
-            node.map(|node| limits.admit(node, arrival.address, arrival.proof.subject.clone()));
+        let place = node.map(|node| {
+            limits.admit(
+                node,
+                arrival.address,
+                arrival.proof.subject.clone(),
+                matches!(access, Access::Write),
+            )
+        });
         let place = place.transpose()?;
         exchange.update(|state| {
             (state.access, state.place, state.is_exempt) = (Some(access), place, is_exempt)

@@ -15,6 +15,7 @@ use crate::api::refusal_cause::{self, TOO_MANY_CLIENTS};
 use crate::driver::NodeHandle;
 use crate::os::open_files::{Purpose, room_for};
 use crate::telemetry::incidents::{Incident, note};
+use crate::telemetry::refused_writes;
 
 #[derive(Default)]
 pub(super) struct Limits {
@@ -49,6 +50,7 @@ impl Limits {
         node: &NodeHandle,
         address: SocketAddr,
         subject: Option<Arc<str>>,
+        is_write: bool,
     ) -> Result<RequestPermit, Refusal> {
         let limits = limits_of(node);
         let ip = address.ip();
@@ -56,6 +58,9 @@ impl Limits {
             .requests
             .borrow_mut()
             .admit(ip, subject, limits, node.now());
+        if is_write && matches!(admitted, Err(HttpRefusal::PerSecond)) {
+            refused_writes::note(RefusalCause::RateLimit);
+        }
         admitted.map_err(|refusal| explain(refusal, node, address))?;
         Ok(RequestPermit(Rc::clone(self), ip))
     }

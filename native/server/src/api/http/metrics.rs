@@ -1,6 +1,7 @@
 //! `/metrics`, in the text format of Prometheus.
 
 mod health;
+mod process;
 mod upkeep;
 mod zookeeper;
 
@@ -12,6 +13,7 @@ use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::service::quota::{Limits, Usage};
 
 use super::site::Site;
+use super::v1::status::readiness;
 use crate::api::warnings;
 use crate::api::zookeeper::Monitor;
 use crate::driver::NodeHandle;
@@ -21,7 +23,7 @@ use crate::telemetry::durations::{
     BOUNDS, COMMITS, Durations, LEADERLESS, LOG_WRITES, Operation, SNAPSHOTS,
 };
 use crate::telemetry::incidents::{Incident, count};
-use crate::telemetry::{audit, logging};
+use crate::telemetry::{audit, logging, refused_writes};
 
 /// Limit on the quotas in the metrics.
 const QUOTAS_LISTED: usize = 1_000;
@@ -40,7 +42,10 @@ pub(super) fn metrics_of(
     metrics.head("gauge", name, help);
     let is_open = warnings::of_member_port(&site.peers).is_some();
     metrics.sample(name, "{what=\"membership\"}", u8::from(is_open));
-    process(site, &mut metrics);
+    let help = "1 if this member serves clients, as /readyz says.";
+    metrics.put("gauge", "ready", help, u8::from(readiness(site).is_ok()));
+    process::put(&mut metrics);
+    server(site, &mut metrics);
     upkeep::put(&mut metrics);
     upkeep::put_damage(&mut metrics);
     if let Some(node) = site.node.get() {
@@ -109,7 +114,7 @@ impl Metrics {
 }
 
 /// The metrics of the process that do not need its node.
-fn process(site: &Site, metrics: &mut Metrics) {
+fn server(site: &Site, metrics: &mut Metrics) {
     let verdicts = site
         .peers
         .lifecycle()
@@ -232,6 +237,12 @@ fn process(site: &Site, metrics: &mut Metrics) {
     ] {
         metrics.head("histogram", name, help);
         metrics.histogram(name, "", durations);
+    }
+    let name = "writes_refused_total";
+    let help = "Writes refused because of a limit or the cluster's state, by reason.";
+    metrics.head("counter", name, help);
+    for (reason, count) in refused_writes::by_reason() {
+        metrics.sample(name, &format!("{{reason=\"{reason}\"}}"), count);
     }
     let name = "connections_closed_total";
     let help = "Client connections closed by this server, by reason.";
@@ -461,7 +472,15 @@ fn quotas(view: View<'_>, metrics: &mut Metrics) {
         "Bytes stored in a subtree that has a quota.",
         &|(_, _, used)| used.bytes,
     );
-    let help = "1 if the subtree exceeds its quota.";
+    let help = "The hard limit on its znodes, or else the soft one; -1 if it has neither.";
+    put("limit_znodes", help, &|(_, limits, _)| {
+        limits.hard.0.or(limits.soft.0).unwrap_or(-1)
+    });
+    let help = "The hard limit on its bytes, or else the soft one; -1 if it has neither.";
+    put("limit_bytes", help, &|(_, limits, _)| {
+        limits.hard.1.or(limits.soft.1).unwrap_or(-1)
+    });
+    let help = "1 if the subtree has reached a hard limit, or exceeds a soft one.";
     put("exceeded", help, &|(_, limits, used)| {
         i64::from(limits.is_exceeded(*used))
     });

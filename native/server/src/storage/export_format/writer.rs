@@ -2,6 +2,7 @@
 
 use otterkeeper_node::base::id::{Index, SessionId};
 use otterkeeper_node::request::{Acl, Error, Identity, Read, ReadKind, Response as Reply};
+use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::service::path;
 use otterkeeper_node::service::tree::{Tree, Znode};
@@ -21,6 +22,21 @@ pub struct Frozen {
 }
 
 impl Frozen {
+    /// Ignores ACLs, for a reader who has the files that hold the whole state.
+    pub fn unrestricted(machine: Machine, zxid: Index, root: &str) -> Self {
+        let ids = vec![Identity {
+            scheme: SUPER.into(),
+            id: String::new(),
+        }];
+        let root = root.into();
+        Self {
+            machine,
+            zxid,
+            ids,
+            root,
+        }
+    }
+
     /// Whether the root exists, and the client may read all of the subtree.
     pub(crate) fn check(&self) -> Result<(), (Error, String)> {
         if self.machine.tree().get(&self.root).is_none() {
@@ -48,14 +64,6 @@ impl Frozen {
             .filter(move |(path, _)| self.root != "/" || path == "/" || !is_own(path))
     }
 
-    /// The path relative to the root; `None` for one outside the subtree.
-    fn relative<'a>(&self, path: &'a str) -> Option<&'a str> {
-        match path.strip_prefix(&*path::prefix(&self.root)) {
-            Some(below) => Some(below),
-            None => (path == self.root).then_some(""),
-        }
-    }
-
     /// Passes all lines to `send`, in parts. `check` must have succeeded.
     pub fn write<E>(&self, send: impl FnMut(Vec<u8>) -> Result<(), E>) -> Result<(), E> {
         let mut out = Lines::new(send);
@@ -70,7 +78,7 @@ impl Frozen {
                 // Without its last line, no reader accepts the file.
                 return Ok(());
             };
-            let path = self.relative(&path).unwrap_or_default();
+            let path = relative(&self.root, &path).unwrap_or_default();
             end.hidden_hashes += u64::from(acl.iter().any(is_hidden));
             let line = ZnodeLine::new(path, znode.data(), acl, znode.mode(), &znode.stat());
             end.znodes += 1;
@@ -78,7 +86,7 @@ impl Frozen {
             out.line(&line)?;
         }
         for (subtree, limits, _) in self.machine.tree().quotas() {
-            if let Some(path) = self.relative(subtree) {
+            if let Some(path) = relative(&self.root, subtree) {
                 end.quotas += 1;
                 out.line(&QuotaLine::new(path, &limits))?;
             }
@@ -86,6 +94,14 @@ impl Frozen {
         end.crc32c = out.sum.text();
         out.line(&end)?;
         out.send()
+    }
+}
+
+/// A path relative to `root`; `None` for one outside that subtree.
+pub fn relative<'a>(root: &str, path: &'a str) -> Option<&'a str> {
+    match path.strip_prefix(&*path::prefix(root)) {
+        Some(below) => Some(below),
+        None => (path == root).then_some(""),
     }
 }
 

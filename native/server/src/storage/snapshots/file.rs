@@ -22,7 +22,8 @@ use otterkeeper_node::raft::message::SnapshotMeta;
 
 use crate::storage::wal::layout::{self, put_meta};
 
-const MAGIC: &[u8; 7] = b"OTTERSN";
+/// The first bytes of a snapshot file, and so of a backup.
+pub const MAGIC: &[u8; 7] = b"OTTERSN";
 const PLAIN: u8 = b'1';
 const COMPRESSED: u8 = b'2';
 /// Snappy's longest copy turns 3 bytes into 64.

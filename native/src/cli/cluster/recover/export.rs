@@ -9,8 +9,6 @@ use anyhow::Context;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::node::Inheritance;
 use otterkeeper_node::raft::message::SnapshotMeta;
-use otterkeeper_node::request::Identity;
-use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_server::driver::Clock;
 use otterkeeper_server::maintenance::backup::file::encode;
@@ -85,18 +83,8 @@ fn save_backup((meta, machine): &(SnapshotMeta, Machine), file: &Path) -> anyhow
     })
 }
 
-/// Ignores ACLs, because whoever can read the directory can read all of it.
 fn save_export(machine: Machine, zxid: Index, file: &Path) -> anyhow::Result<()> {
-    let ids = vec![Identity {
-        scheme: SUPER.into(),
-        id: String::new(),
-    }];
-    let frozen = Frozen {
-        machine,
-        zxid,
-        ids,
-        root: "/".into(),
-    };
+    let frozen = Frozen::unrestricted(machine, zxid, "/");
     save(file, |out| frozen.write(|part| out.write_all(&part)))
 }
 

@@ -1,13 +1,16 @@
-//! Restores sequence counters and versions, by changes that leave nothing else behind. Values that
-//! are too far ahead, or that the ACL protects, are counted and left as they are.
+//! Restores versions, and the counters that could not be raised at once, by changes that leave
+//! nothing else behind. Values that are too far ahead, or that the ACL protects, are only counted.
+
+use std::collections::HashSet;
 
 use futures_util::future::{try_join, try_join_all};
+use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Condition, CreateMode, Error, Op, Request, Stat};
 use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
-use super::Import;
-use super::batch::{BATCH_BYTES, LOOKUPS, Tally, Znode, existing};
+use super::batch::{BATCH_BYTES, LOOKUPS, Progress, Znode, existing, is_hidden};
+use super::{Existing, Import};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::progress::progress;
 use crate::cli::remote::Session;
@@ -24,12 +27,17 @@ const MOST_SET: i32 = 100_000;
 pub(super) async fn catch_up(
     session: &Session<'_>,
     import: &Import,
-    tally: &mut Tally,
+    done: &mut Progress,
 ) -> Result<(), Failure> {
     let bar = progress(Some(import.contents.znodes), "counters and versions");
+    let Progress {
+        tally,
+        zxids,
+        low_counters,
+    } = done;
     let is_behind = |znode: &Znode| {
         let line = &znode.line;
-        0 < line.children_made || 0 < line.version || 0 < line.acl_version
+        low_counters.contains_key(&znode.path) || 0 < line.version || 0 < line.acl_version
     };
     let mut behind = import
         .znodes()?
@@ -44,10 +52,10 @@ pub(super) async fn catch_up(
         let paths: Vec<&str> = some.iter().map(|znode| &*znode.path).collect();
         let stats = existing(session, &paths).await?;
         let restored = some.iter().map(|znode| {
-            let stat = stats.get(&*znode.path);
+            let stat = stats.get(&*znode.path).filter(|stat| !is_hidden(stat));
             try_join(
-                count(session, znode, stat),
-                age(session, import, znode, stat),
+                count(session, znode, stat, low_counters.get(&znode.path).copied()),
+                age(session, (import, zxids), znode, stat),
             )
         });
         for (counter, versions) in try_join_all(restored).await? {
@@ -58,6 +66,7 @@ pub(super) async fn catch_up(
                 match moved {
                     Moved::No => {}
                     Moved::Yes => *kept += 1,
+                    Moved::Late => tally.counters_late += 1,
                     Moved::Lost => *lost += 1,
                 }
             }
@@ -73,6 +82,8 @@ enum Moved {
     No,
     /// It was restored.
     Yes,
+    /// It was restored, but another client may have used a lower value.
+    Late,
     /// It could not be restored.
     Lost,
 }
@@ -89,20 +100,36 @@ fn moved(outcome: Result<(), Failure>) -> Result<Moved, Failure> {
     }
 }
 
-/// Creates and deletes children until the counter has its old value.
-/// There is no `stat` if the znode's ACL hides it.
+/// Creates and deletes children until the counter has its old value. It is at `expected`, unless
+/// others have created children. There is no `stat` if the znode's ACL hides it.
 async fn count(
     session: &Session<'_>,
     znode: &Znode,
     stat: Option<&Stat>,
+    expected: Option<u32>,
 ) -> Result<Moved, Failure> {
-    let created = stat.map_or(0, children_created);
-    let missing = znode.line.children_made.saturating_sub(created);
-    match missing {
-        0 => Ok(Moved::No),
-        1..=MOST_MADE => moved(make_and_delete(session, &znode.path, missing).await),
-        _ => Ok(Moved::Lost),
+    let Some(expected) = expected else {
+        return Ok(Moved::No);
+    };
+    let (path, wanted) = (&*znode.path, znode.line.children_made);
+    let created = stat.map_or(expected, children_created);
+    let missing = wanted.saturating_sub(created);
+    if missing > MOST_MADE {
+        return Ok(Moved::Lost);
     }
+    if let Moved::Lost = moved(make_and_delete(session, path, missing).await)? {
+        return Ok(Moved::Lost);
+    }
+    let mut is_late = created > expected;
+    if missing > 0 {
+        let after = existing(session, &[path]).await?;
+        is_late |= after.values().any(|stat| children_created(stat) > wanted);
+    }
+    Ok(match missing {
+        _ if is_late => Moved::Late,
+        0 => Moved::No,
+        _ => Moved::Yes,
+    })
 }
 
 async fn make_and_delete(session: &Session<'_>, at: &str, mut times: u32) -> Result<(), Failure> {
@@ -124,7 +151,7 @@ async fn make_and_delete(session: &Session<'_>, at: &str, mut times: u32) -> Res
 /// Writes ACL and data again until their versions have the old values.
 async fn age(
     session: &Session<'_>,
-    import: &Import,
+    (import, zxids): (&Import, &HashSet<Index>),
     znode: &Znode,
     stat: Option<&Stat>,
 ) -> Result<Moved, Failure> {
@@ -133,6 +160,10 @@ async fn age(
     else {
         return Ok(Moved::No);
     };
+    let is_ours = zxids.contains(&stat.czxid);
+    if import.existing == Existing::Keep && !is_ours {
+        return Ok(Moved::No);
+    }
     let ZnodeLine {
         version,
         acl_version,
@@ -150,11 +181,11 @@ async fn age(
     let is_as_imported = if is_root {
         (stat.version, stat.aversion) == (1, 1)
     } else {
-        stat.mzxid == stat.czxid && stat.aversion == 0
+        is_ours && stat.mzxid == stat.czxid && stat.aversion == 0
     };
     if !possible.contains(&sets)
         || !possible.contains(&lists)
-        || !(import.overwrite || is_as_imported)
+        || !(import.existing == Existing::Overwrite || is_as_imported)
     {
         return Ok(Moved::Lost);
     }

@@ -5,9 +5,9 @@ use otterkeeper_node::request::{Acl, Error, Explained, ReadKind, Request, Respon
 use otterkeeper_server::storage::export_format::Line;
 use otterkeeper_server::storage::export_format::writer::is_hidden;
 
-use super::Import;
 use super::batch::{LOOKUPS, Znode, existing};
 use super::catch_up::MOST_MADE;
+use super::{Existing, Import};
 use crate::cli::access::quota;
 use crate::cli::console::failure::Failure;
 use crate::cli::migration::export_file::below;
@@ -18,7 +18,12 @@ const ACCEPT_LOSS: &str = "nothing was imported; --allow-incomplete accepts that
 impl Import {
     /// Refuses a file that no cluster can import completely.
     pub(super) fn check_file(&self, session: &Session<'_>) -> Result<(), Failure> {
-        if !self.contents.may_hide_hashes && self.contents.highest_counter <= MOST_MADE {
+        let most = if self.raises_counters {
+            u32::MAX
+        } else {
+            MOST_MADE
+        };
+        if !self.contents.may_hide_hashes && self.contents.highest_counter <= most {
             return Ok(());
         }
         for znode in self.znodes()? {
@@ -31,10 +36,10 @@ impl Import {
                 );
                 return Err(session.refuse(Error::InvalidAcl, &why));
             }
-            if line.children_made > MOST_MADE && !self.allows_incomplete {
+            if line.children_made > most && !self.allows_incomplete {
                 let why = format!(
-                    "the sequence counter of {path} is above {MOST_MADE}, which only `restore` \
-                     keeps, so names would repeat and {ACCEPT_LOSS}"
+                    "the sequence counter of {path} is above {MOST_MADE}, which needs feature \
+                     level 7, so names would repeat and {ACCEPT_LOSS}"
                 );
                 return Err(session.refuse(Error::BadArguments, &why));
             }
@@ -42,16 +47,20 @@ impl Import {
         Ok(())
     }
 
-    /// Counts the znodes that will be overwritten, and the TTLs that are lost by that. Without
-    /// `--overwrite`, anything that someone has set is an error.
+    /// Counts the znodes that exist, and the TTLs that are lost by overwriting them. By default,
+    /// anything that someone has set is an error.
     pub(super) async fn check_cluster(
         &mut self,
         session: &mut Session<'_>,
+        is_dry_run: bool,
     ) -> Result<(u64, u64), Failure> {
         // The server may lag behind the leader.
         let path = self.root.clone();
         session.call(&self.root, Request::Sync { path }).await?;
-        if !self.overwrite {
+        if self.existing == Existing::Keep && !is_dry_run {
+            return Ok((0, 0));
+        }
+        if self.existing == Existing::Refuse {
             self.keeps_root = self.root == "/" && self.must_keep_root(session).await?;
             self.check_quotas(session).await?;
         }
@@ -72,7 +81,14 @@ impl Import {
             let taken = some
                 .iter()
                 .filter(|znode| present.contains_key(&*znode.path));
-            if !self.overwrite
+            count += present.len() as u64;
+            if self.existing == Existing::Keep {
+                for znode in taken {
+                    znode.report_kept(session, &present[&*znode.path])?;
+                }
+                continue;
+            }
+            if self.existing == Existing::Refuse
                 && let Some(znode) = taken.clone().find(|znode| znode.path != "/")
             {
                 return Err(refuse_taken(
@@ -92,7 +108,6 @@ impl Import {
                 }
                 ttls_lost += 1;
             }
-            count += present.len() as u64;
         }
     }
 
@@ -149,8 +164,8 @@ async fn lost_ttl<'a>(session: &Session<'_>, znode: &'a Znode) -> Result<Option<
 
 fn refuse_taken(session: &Session<'_>, what: &str) -> Failure {
     let why = format!(
-        "{what}, so nothing was imported; --overwrite replaces existing znodes, --to selects \
-         another path"
+        "{what}, so nothing was imported; --keep-existing creates only what is missing, --to \
+         selects another path, and --overwrite replaces existing znodes, even newer ones"
     );
     session.refuse(Error::NodeExists, &why)
 }

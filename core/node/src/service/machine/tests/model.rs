@@ -47,6 +47,7 @@ impl Model {
     fn run(&mut self, zxid: u64, session: u64, op: &Op) -> bool {
         match op {
             Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }

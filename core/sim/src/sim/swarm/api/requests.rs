@@ -127,12 +127,16 @@ impl Requests<'_> {
         NodeRequest::Resume { request, seen }
     }
 
-    /// A change that may depend on a znode as it was a while ago, or copy its ACL.
+    /// A change that may depend on a znode as it was a while ago, copy its ACL, or skip numbers.
     pub(super) fn native_change(&mut self) -> Change {
         if self.rng.chance(500) {
             return self.change();
         }
         let (path, mut op) = (self.existing_path(), self.op());
+        if self.rng.chance(200) {
+            let next = self.rng.below(20) as u32;
+            return Change::All(vec![Op::RaiseCounter { path, next }, op]);
+        }
         let past = Index(self.model.zxid().0.saturating_sub(self.rng.below(40)));
         let znode = self.model.at(past).tree.get(&path);
         let stat = znode.map(|znode| znode.stat).unwrap_or_default();

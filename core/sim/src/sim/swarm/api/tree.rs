@@ -259,6 +259,15 @@ impl Transaction {
                 Ok(Response::Checked)
             }
             Op::Require { path, condition } => self.require(path, *condition),
+            Op::RaiseCounter { path, next } => {
+                self.open(path, Acl::CREATE)?;
+                let mut znode = self.open(path, Acl::DELETE)?.clone();
+                let skipped = next.saturating_sub(znode.children_created);
+                znode.children_created += skipped;
+                znode.stat.cversion += 2 * skipped as i32;
+                self.put(path, znode);
+                Ok(Response::Checked)
+            }
             Op::CreateIfNotExists {
                 path,
                 data,

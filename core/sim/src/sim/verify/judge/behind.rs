@@ -114,7 +114,8 @@ fn wrote<'a>(
         Op::Delete { path, .. } => (path, Kind::Delete),
         Op::SetAcl { .. } | Op::Check { .. } | Op::Require { .. } => return,
         // The workload's clients cannot send these.
-        Op::CreateIfNotExists { .. }
+        Op::RaiseCounter { .. }
+        | Op::CreateIfNotExists { .. }
         | Op::CheckNotExists { .. }
         | Op::RemoveRecursive { .. }
         | Op::Invalid => return,

@@ -630,7 +630,8 @@ impl Recorder {
             // The judge follows neither zxids nor the version of the access control list.
             Op::SetAcl { .. } | Op::Require { .. } => Step::Check { key, version: None },
             // The workload's clients cannot send these.
-            Op::CreateIfNotExists { .. }
+            Op::RaiseCounter { .. }
+            | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => return None,

@@ -293,7 +293,8 @@ impl Permits {
             Op::SetAcl { path, .. } => (path, Acl::ADMIN),
             Op::Delete { .. } | Op::Check { .. } | Op::Require { .. } => return Ok(()),
             // The workload's clients cannot send these.
-            Op::CreateIfNotExists { .. }
+            Op::RaiseCounter { .. }
+            | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => return Ok(()),

@@ -124,6 +124,7 @@ impl Demand {
                 Op::Delete { .. }
                 | Op::Check { .. }
                 | Op::Require { .. }
+                | Op::RaiseCounter { .. }
                 | Op::CheckNotExists { .. }
                 | Op::RemoveRecursive { .. }
                 | Op::Invalid => {}

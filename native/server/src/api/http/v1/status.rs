@@ -85,26 +85,29 @@ impl Viewer {
     }
 }
 
-/// `GET /readyz` says whether clients can use this server.
+/// The leader, if clients can use this server.
+pub(in crate::api::http) fn readiness(site: &Site) -> Result<NodeId, Refusal> {
+    let status = site.peers.lifecycle().status();
+    let why = match running(site).map(|node| (node, outage(node))) {
+        Ok((_, None)) if site.peers.is_warming_up().get() => {
+            "it has just started, and does not reach all running voters yet".into()
+        }
+        Ok((node, None)) => return Ok(node.with_view(|view| view.leader().unwrap_or_default())),
+        Ok((_, Some(why))) if status.phase == Phase::Member => {
+            return Err(Refusal::unavailable(why));
+        }
+        Ok((_, Some(why))) => site.peers.lifecycle().waits_for().unwrap_or(why),
+        Err(refusal) => refusal.message,
+    };
+    Err(Refusal::unavailable(format!(
+        "{why} (state: {})",
+        status.phase.name()
+    )))
+}
+
+/// `GET /readyz`.
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
-    let leader = site.get(|site| {
-        let status = site.peers.lifecycle().status();
-        let why = match running(site).map(|node| (node, outage(node))) {
-            Ok((_, None)) if site.peers.is_warming_up().get() => {
-                "it has just started, and does not reach all running voters yet".into()
-            }
-            Ok((node, None)) => return Ok(node.with_view(|view| view.leader().unwrap_or_default())),
-            Ok((_, Some(why))) if status.phase == Phase::Member => {
-                return Err(Refusal::unavailable(why));
-            }
-            Ok((_, Some(why))) => site.peers.lifecycle().waits_for().unwrap_or(why),
-            Err(refusal) => refusal.message,
-        };
-        Err(Refusal::unavailable(format!(
-            "{why} (state: {})",
-            status.phase.name()
-        )))
-    });
+    let leader = site.get(|site| readiness(site));
     match leader.await.flatten() {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
         Err(refusal) => {
@@ -304,7 +307,7 @@ fn of_member(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -
     }
 }
 
-/// Subtrees that hold more than their quota.
+/// Subtrees that have reached their quota.
 fn quotas_exceeded(tree: &Tree, hides_paths: bool) -> Vec<String> {
     let over = tree
         .quotas()

@@ -94,6 +94,7 @@ impl Service {
         let parent = op.path()[..op.path().rfind('/').unwrap_or(0)].to_owned();
         match op {
             Op::Require { .. }
+            | Op::RaiseCounter { .. }
             | Op::CreateIfNotExists { .. }
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
