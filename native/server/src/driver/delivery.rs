@@ -151,8 +151,8 @@ fn deliver(
                 if request.operation.is_write() && reply.result.is_ok() {
                     shared.flow.borrow().record_write(took);
                 }
-                if let Some(cause) = cause.filter(|_| request.operation.is_write()) {
-                    refused_writes::note(cause);
+                if request.operation.is_write() {
+                    refused_writes::note_reply(&reply, cause);
                 }
                 if let Some(audited) = request.audited {
                     audited.record(&reply);

@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use otterkeeper_node::node::RefusalCause;
+use otterkeeper_node::request::{Error, Reply, Response};
 
 /// For how long a refusal is reported. The alert has the same window.
 const RECENT: Duration = Duration::from_secs(300);
@@ -27,6 +28,18 @@ type Tallies = [(u64, Option<Instant>); REASONS.len()];
 fn tallies() -> MutexGuard<'static, Tallies> {
     static TALLIES: Mutex<Tallies> = Mutex::new([(0, None); REASONS.len()]);
     TALLIES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Counts the reply to a write, if it is such a refusal.
+pub(crate) fn note_reply(reply: &Reply, cause: Option<RefusalCause>) {
+    match (&reply.result, cause) {
+        (_, Some(cause)) => note(cause),
+        // The operations of a transaction have no cause, and meet no limit other than a quota.
+        (Ok(Response::Multi(results)), _) if results.contains(&Err(Error::QuotaExceeded)) => {
+            note(RefusalCause::Quota);
+        }
+        _ => {}
+    }
 }
 
 pub(crate) fn note(cause: RefusalCause) {
