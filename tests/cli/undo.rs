@@ -52,6 +52,14 @@ fn a_subtree_comes_back_and_newer_znodes_stay() {
     let (code, _, complaint) = line.feed(&["import", "-", "/a"], &bytes[..bytes.len() - 1]);
     assert!(code == Some(2) && complaint.contains("not an intact backup"));
 
+    let (code, _, complaint) = line.feed(&["import", "/dev/stdin", "/a"], &[0x1F, 0x8B, 8]);
+    assert!(
+        code == Some(2) && complaint.contains("gunzip"),
+        "{complaint}"
+    );
+    let orphan = line.fails(&["import", &file, "/a", "--to=/x/a", "--dry-run"], 1);
+    assert!(orphan.contains("/x does not exist"), "{orphan}");
+
     let undo = ["import", &file, "/a", "--keep-existing"];
     let kept =
         "keeping /a (same data)\nkeeping /a/both (created again)\nkeeping /a/stays (same data)\n";

@@ -123,6 +123,6 @@ fn a_stranger_the_admin_token_and_a_large_transaction_have_their_lines() {
     assert_eq!(code, Some(0), "{complaint}");
     cluster.stop(0);
     let lines = fs::read_to_string(&log).unwrap();
-    assert!(lines.contains(&created(",super", "/14999", "success")));
+    assert!(lines.contains(&created(",super:", "/14999", "success")));
     assert_eq!(lines.matches("\toperation=create\t").count(), 15_001);
 }

@@ -308,12 +308,6 @@ fn a_hard_quota_and_a_busy_thread_alert() {
         1,
     );
     prometheus.wait_for_series(r#"ALERTS{reason="quota", severity="warning"}"#, 1);
-    let (_, findings) = doctor(&server.http);
-    assert!(
-        findings.contains("reached or exceeded in /app"),
-        "{findings}"
-    );
-    assert!(findings.contains("s ago (quota)"), "{findings}");
 
     let _load = load(&server.zk, &["-c=4", "-w=64", "--reads=100"]);
     prometheus.wait_for("OtterkeeperMemberBusy");
@@ -486,4 +480,20 @@ fn alerts_tell_clusters_apart_under_any_job_name() {
         .output()
         .expect("promtool comes with Prometheus");
     assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+fn doctor_reports_a_refused_write() {
+    let cluster = Cluster::start(1);
+    let server = &cluster.member(0).http;
+    run(server, &["create", "/app"]);
+    run(server, &["quota", "set", "-N", "1", "/app"]);
+    let refused = otterkeeper(&["multi", "create /app/more", "--server", server]);
+    assert!(!refused.status.success());
+    let (_, findings) = doctor(server);
+    assert!(
+        findings.contains("reached or exceeded in /app"),
+        "{findings}"
+    );
+    assert!(findings.contains("s ago (quota)"), "{findings}");
 }

@@ -291,6 +291,7 @@ impl Warning {
     pub const KINDS: &[&str] = &[
         Self::ALLOW_PLAIN,
         "backup",
+        "busy_thread",
         "certificate",
         "connections_nearly_full",
         Self::COULD_FOUND_RIVAL,
@@ -303,6 +304,7 @@ impl Warning {
         "no_administrator",
         "readable_secret",
         Self::REFUSED_CLIENTS,
+        "refused_writes",
         "repaired_damage",
         Self::RIVAL_CLUSTER,
         "stale_peer_list",

@@ -183,7 +183,8 @@ impl Drop for Audited {
 
 fn name_of(id: &Identity) -> &str {
     if id.scheme == acl::SUPER {
-        acl::SUPER
+        // Anyone can choose a digest user's name, but not one with a colon.
+        "super:"
     } else {
         acl::user(id)
     }

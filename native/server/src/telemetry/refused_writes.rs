@@ -1,4 +1,4 @@
-//! Counts the writes that this member refuses for a limit or for its state, whatever they contain.
+//! Counts the writes that this member refuses for a limit, or because it is a mirror.
 
 use core::time::Duration;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -21,6 +21,13 @@ use crate::cli::console::progress::progress;
 use crate::cli::console::whole_file;
 use crate::cli::remote::http::next_part;
 
+/// The first bytes of a file of gzip.
+pub(super) const GZIP: &[u8] = &[0x1F, 0x8B];
+
+pub(super) fn advise_gunzip(name: &str) -> String {
+    format!("{name} is compressed: pipe it through `gunzip`, and pass `-` as the file")
+}
+
 /// What a command keeps of a backup. The checks are the same for all.
 pub(super) trait Contents: Sized + Send + 'static {
     fn of(parts: &mut dyn Iterator<Item = Bytes>) -> Result<Self, WireError>;
@@ -95,12 +102,8 @@ fn parse<T>(
     };
     let bar = progress(None, "bytes read");
     let mut input = BufReader::new(bar.wrap_read(input));
-    if input
-        .fill_buf()
-        .map_err(explain)?
-        .starts_with(&[0x1F, 0x8B])
-    {
-        bail!("{name} is compressed: pipe it through `gunzip`, and pass `-` as the file");
+    if input.fill_buf().map_err(explain)?.starts_with(GZIP) {
+        bail!(advise_gunzip(name));
     }
     let reader = Reader::open(input).map_err(explain)?;
     let meta = reader.meta.clone();

@@ -47,23 +47,33 @@ impl ExportFile {
         Self { name, file }
     }
 
-    /// Opens the file, or keeps standard input in a temporary one if its name is `-`.
+    /// Opens the file, or standard input if its name is `-`.
     pub(crate) fn open(file: &Path, input: StandardInput) -> Result<Self, Failure> {
         let (name, file) = if is_standard(file) {
             refuse_commands(input)?;
-            ("standard input".to_owned(), kept_input())
-        } else {
+            ("standard input".to_owned(), kept(io::stdin()))
+        } else if file.is_file() {
             (file.display().to_string(), File::open(file))
+        } else {
+            (file.display().to_string(), File::open(file).and_then(kept))
         };
-        match file {
-            Ok(file) => Ok(Self { name, file }),
-            Err(error) => Err(Failure::Usage(format!("cannot read {name}: {error}"))),
+        let opened = match file {
+            Ok(file) => Self { name, file },
+            Err(error) => return Err(Failure::Usage(format!("cannot read {name}: {error}"))),
+        };
+        if opened.starts_with(backup_file::GZIP) {
+            return Err(Failure::Usage(backup_file::advise_gunzip(&opened.name)));
         }
+        Ok(opened)
     }
 
     pub(crate) fn is_backup(&self) -> bool {
-        let mut first = [0; MAGIC.len()];
-        self.file.read_exact_at(&mut first, 0).is_ok() && first == *MAGIC
+        self.starts_with(MAGIC)
+    }
+
+    fn starts_with(&self, bytes: &[u8]) -> bool {
+        let mut first = vec![0; bytes.len()];
+        self.file.read_exact_at(&mut first, 0).is_ok() && first == bytes
     }
 
     /// Checks the whole export or backup, and copies its subtree at `root` into a temporary file.
@@ -277,9 +287,9 @@ struct NumberedText {
     text: String,
 }
 
-/// Copies standard input into an unlinked file, which disappears with this process.
-fn kept_input() -> io::Result<File> {
+/// Copies a pipe into an unlinked file, which can be read again, and disappears with this process.
+fn kept(mut pipe: impl io::Read) -> io::Result<File> {
     let mut file = tempfile::tempfile()?;
-    io::copy(&mut io::stdin(), &mut file)?;
+    io::copy(&mut pipe, &mut file)?;
     Ok(file)
 }

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Condition, Error, Op, Request};
+use otterkeeper_server::os::quoting::inline;
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
 use serde_json::json;
 
@@ -41,7 +42,7 @@ pub(crate) struct Args {
     /// persistent or container, does not change.
     #[arg(long)]
     overwrite: bool,
-    /// Import the file even if it is truncated or was modified after the export.
+    /// Import an export even if it is truncated or was modified.
     #[arg(long)]
     unverified: bool,
     /// Succeed even if a sequence counter or a TTL cannot be kept, so that names may repeat, or
@@ -153,6 +154,13 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         }
     };
     let tally = done.tally;
+    if let Some((_, path)) = done.recreated {
+        errln!(
+            "warning: znodes such as {} were created again after the file was saved, and may have \
+             given out sequence numbers a second time",
+            inline(&path)
+        );
+    }
     let again = if args.overwrite {
         "--overwrite"
     } else {
@@ -161,7 +169,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let rest = match tally.made + tally.overwritten {
         0 => "nothing was imported".to_owned(),
         done => format!(
-            "{done} of {} znodes were imported before the failure; repeat the command with {again} to continue",
+            "{done} of {} znodes were imported before the failure; repeat the command with {again} to continue, although their versions may stay too low",
             import.contents.znodes
         ),
     };
@@ -183,9 +191,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Err(Failure::Refused { error, path }) => {
             let why = match error {
                 Error::NoAuth => format!(
-                    "permission denied by the ACL of {path} or of its parent: authenticate as a super user with --auth"
+                    "permission denied by the ACL of {path} or of its parent: authenticate as a super user, for example with --auth token:@FILE"
                 ),
-                Error::NoNode => format!("the parent of {path} does not exist"),
+                Error::NoNode => format!("another client has deleted {path} or its parent"),
                 Error::NodeExists => format!(
                     "another client has just created {path}, which --keep-existing would allow for"
                 ),
@@ -194,7 +202,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             Err(session.refuse(error, &format!("{why}; {rest}")))
         }
         Err(failure) => {
-            errln!("the import stopped early: {rest}");
+            errln!(
+                "the import stopped early, and its last transaction may have been applied too: {rest}"
+            );
             Err(failure)
         }
     }

@@ -239,7 +239,7 @@ fn server(site: &Site, metrics: &mut Metrics) {
         metrics.histogram(name, "", durations);
     }
     let name = "writes_refused_total";
-    let help = "Writes refused because of a limit or the cluster's state, by reason.";
+    let help = "Writes refused because of a limit, or by a mirror, by reason.";
     metrics.head("counter", name, help);
     for (reason, count) in refused_writes::by_reason() {
         metrics.sample(name, &format!("{{reason=\"{reason}\"}}"), count);

@@ -13,7 +13,6 @@ use serde_json::json;
 
 use super::{Existing, Import};
 use crate::cli::console::failure::Failure;
-use crate::cli::console::print::errln;
 use crate::cli::remote::{Session, first_failure};
 
 /// Approximate size of one transaction in bytes. A request may have a mebibyte.
@@ -36,6 +35,8 @@ pub(super) struct Progress {
     pub(super) zxids: HashSet<Index>,
     /// The counters that are still to be restored, with their values if nobody else has used them.
     pub(super) low_counters: HashMap<String, u32>,
+    /// Of the parents that were created again, the one with the highest counter in the file.
+    pub(super) recreated: Option<(u32, String)>,
 }
 
 /// Result of the import, also as JSON.
@@ -244,7 +245,6 @@ impl Batch {
                 let count = ops.len() as u64;
                 if commit(session, ops).await?.is_ok() {
                     done.tally.counters += count;
-                    plan.warn_of_used_numbers();
                 }
             } else {
                 let path = op.path().into();
@@ -317,22 +317,8 @@ impl Plan<'_> {
         ops
     }
 
-    fn warn_of_used_numbers(&self) {
-        for (znode, counter) in self.behind() {
-            let is_new = |stat| !znode.line.matches(stat).0;
-            if counter > 0 && self.stat(znode).is_some_and(is_new) {
-                errln!(
-                    "warning: {} was created again before this import, and has given out at least \
-                     {counter} sequence numbers a second time",
-                    inline(&znode.path)
-                );
-            }
-        }
-    }
-
     /// Counts what the transaction has done.
     fn record(&self, session: &Session<'_>, done: &mut Progress) -> Result<(), Failure> {
-        self.warn_of_used_numbers();
         for (znode, counter) in self.behind() {
             if self.raises {
                 done.tally.counters += 1;
@@ -341,6 +327,11 @@ impl Plan<'_> {
             }
         }
         for znode in self.znodes {
+            let is_reused = |stat| !znode.line.matches(stat).0 && children_created(stat) > 0;
+            if znode.line.children_made > 0 && self.stat(znode).is_some_and(is_reused) {
+                let parent = Some((znode.line.children_made, znode.path.clone()));
+                done.recreated = done.recreated.take().max(parent);
+            }
             match (self.stat(znode), self.import.existing) {
                 (None, _) => {
                     done.tally.made += 1;

@@ -34,6 +34,7 @@ pub(super) async fn catch_up(
         tally,
         zxids,
         low_counters,
+        ..
     } = done;
     let is_behind = |znode: &Znode| {
         let line = &znode.line;

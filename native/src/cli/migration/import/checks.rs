@@ -2,6 +2,7 @@
 
 use futures_util::future::try_join_all;
 use otterkeeper_node::request::{Acl, Error, Explained, ReadKind, Request, Response, Subject};
+use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::Line;
 use otterkeeper_server::storage::export_format::writer::is_hidden;
 
@@ -57,6 +58,13 @@ impl Import {
         // The server may lag behind the leader.
         let path = self.root.clone();
         session.call(&self.root, Request::Sync { path }).await?;
+        let parent = path::parent(&self.root);
+        if existing(session, &[parent]).await?.is_empty() {
+            let why = format!(
+                "{parent} does not exist, so nothing was imported: create it, or import it too"
+            );
+            return Err(session.refuse(Error::NoNode, &why));
+        }
         if self.existing == Existing::Keep && !is_dry_run {
             return Ok((0, 0));
         }
