@@ -7,6 +7,8 @@
 mod batch;
 mod catch_up;
 mod checks;
+mod progress;
+mod znode;
 
 use std::path::PathBuf;
 
@@ -16,8 +18,10 @@ use otterkeeper_server::os::quoting::inline;
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
 use serde_json::json;
 
-use self::batch::{Batch, Progress, Tally, Znode};
+use self::batch::Batch;
 use self::catch_up::catch_up;
+use self::progress::{Progress, Tally};
+use self::znode::Znode;
 use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
 use crate::cli::args::payload::StandardInput;

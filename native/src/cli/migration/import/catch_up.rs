@@ -9,7 +9,9 @@ use otterkeeper_node::request::{Condition, CreateMode, Error, Op, Request, Stat}
 use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
-use super::batch::{BATCH_BYTES, LOOKUPS, Progress, Znode, existing, is_hidden};
+use super::batch::BATCH_BYTES;
+use super::progress::Progress;
+use super::znode::{LOOKUPS, Znode, existing, is_hidden};
 use super::{Existing, Import};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::progress::progress;

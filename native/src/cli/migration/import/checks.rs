@@ -6,8 +6,8 @@ use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::Line;
 use otterkeeper_server::storage::export_format::writer::is_hidden;
 
-use super::batch::{LOOKUPS, Znode, existing};
 use super::catch_up::MOST_MADE;
+use super::znode::{LOOKUPS, Znode, existing};
 use super::{Existing, Import};
 use crate::cli::access::quota;
 use crate::cli::console::failure::Failure;

@@ -107,7 +107,7 @@ pub(in crate::api::http) fn readiness(site: &Site) -> Result<NodeId, Refusal> {
 
 /// `GET /readyz`.
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
-    let leader = site.get(|site| readiness(site));
+    let leader = site.get(readiness);
     match leader.await.flatten() {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
         Err(refusal) => {
