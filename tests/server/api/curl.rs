@@ -371,3 +371,20 @@ fn a_missing_login_is_asked_for() {
             .contains("www-authenticate: basic")
     );
 }
+
+#[test]
+fn a_znode_that_appears_with_the_demanded_version_is_no_bad_version() {
+    let cluster = Cluster::start(1);
+    let server = &cluster.member(0).http;
+    scope(|threads| {
+        let creator = threads.spawn(|| {
+            for _ in 0..300 {
+                ask(server, "PUT /api/v1/znodes/a", &["If-None-Match: *"], b"");
+            }
+        });
+        while !creator.is_finished() {
+            let reply = ask(server, "DELETE /api/v1/znodes/a", &["If-Match: \"0\""], b"");
+            assert!(!reply.body.contains("BAD_VERSION"), "{}", reply.body);
+        }
+    });
+}

@@ -89,7 +89,9 @@ pub(in crate::api::http) async fn delete(
     let (target, demanded) = (path.clone(), condition.clone());
     let work = async move |visit: &mut Visit| {
         let (version, expected) = demanded.demands(visit, &target).await?;
-        visit.write(Op::delete(target, version), expected).await
+        let was_missing = is_known_missing(visit, &target, expected);
+        let reply = visit.write(Op::delete(target, version), expected).await?;
+        Ok(as_found(reply, was_missing))
     };
     let (reply, _) = writing(&site, &arrival, &headers, work).await?;
     match reply.result {
@@ -142,6 +144,7 @@ impl Put {
     /// Also returns whether the write has failed only because another client has deleted the znode.
     async fn replace(&self, visit: &mut Visit) -> Result<(Reply, bool), Refusal> {
         let (version, named) = self.condition.demands(visit, &self.path).await?;
+        let was_missing = is_known_missing(visit, &self.path, named);
         let found = match self.ttl {
             Some(ttl) => look_for_ttl(visit, &self.path, ttl, named.is_some()).await?,
             None => None,
@@ -157,7 +160,7 @@ impl Put {
             _ => Some(NO_ZNODE),
         };
         let set = Op::set_data(&self.path, Some(self.data.clone()), version);
-        let reply = visit.write(set, expected).await?;
+        let reply = as_found(visit.write(set, expected).await?, was_missing);
         let has_missed = match reply.result {
             Err(Error::NoNode) => self.condition == Condition::None,
             Err(Error::BadVersion) if is_other => {
@@ -169,6 +172,19 @@ impl Put {
         };
         Ok((reply, has_missed))
     }
+}
+
+/// Whether a condition has just failed because the znode is missing.
+fn is_known_missing(visit: &Visit, path: &str, demanded: Option<Expected>) -> bool {
+    demanded == Some(NO_ZNODE) && visit.look(path).is_none()
+}
+
+/// A znode that was created after the condition had failed may well have the demanded version.
+fn as_found(mut reply: Reply, was_missing: bool) -> Reply {
+    if was_missing && reply.result == Err(Error::BadVersion) {
+        reply.result = Err(Error::NoNode);
+    }
+    reply
 }
 
 /// A znode's kind and Stat. They are up to date, unless it has this TTL and the request no ETag.
