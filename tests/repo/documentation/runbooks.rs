@@ -7,8 +7,11 @@ mod machines;
 use std::collections::BTreeSet;
 use std::fs;
 
+use otterkeeper_tests::process::skip;
+
 use self::clients::Clients;
 use self::machines::{Machines, runbook, runbooks, skip_if_unchanged};
+use super::{manual, root};
 
 /// The sections that the tests below follow.
 const FOLLOWED: [&str; 16] = [
@@ -161,8 +164,8 @@ fn the_writes_of_a_halted_member_are_saved() {
 
 #[test]
 fn a_deletion_is_undone() {
-    if skip_if_unchanged(&["undo-a-deletion"]) {
-        return;
+    if runbook("undo-a-deletion").is_empty() && manual() != root() {
+        return skip("the last release's manual has no such runbook");
     }
     let mut machines = Machines::start();
     let put = |job| format!("otterkeeper queue put /mail/jobs {job}\n");
@@ -173,9 +176,9 @@ fn a_deletion_is_undone() {
     machines.operator.type_in("otterkeeper delete -r /mail");
     machines.operator.type_in(&put("d"));
     let output = machines.follow("undo-a-deletion");
-    let manual = include_str!("../../../docs/recovery.md");
+    let page = include_str!("../../../docs/recovery.md");
     for line in output.lines() {
-        assert!(manual.contains(line), "{output}");
+        assert!(page.contains(line), "{output}");
     }
     assert!(output.contains("2 znodes created"), "{output}");
 }
