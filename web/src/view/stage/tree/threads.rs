@@ -46,7 +46,8 @@ pub(super) fn bells(model: &Model, layout: &TreeLayout, ties: &[Thread]) -> Html
     };
     let bells = watches().map(|watch| {
         let before = watches().filter(|other| other.way[0] == watch.way[0] && other.client < watch.client);
-        let step = if layout.is_tall { 20.0 } else { 26.0 };
+        // In a wide layout, the next znode is on the right.
+        let step = if layout.is_tall { 20.0 } else { -26.0 };
         let spot = watch.way[0].plus(before.count() as f64 * step, 0.0);
         let names = args![client = watch.client, name = model.znode_name(&watch.path)];
         html! {
