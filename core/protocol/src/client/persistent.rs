@@ -145,14 +145,15 @@ impl PersistentWatches {
     /// The requests that restore the watches on a new connection. The last one replays the events
     /// after `since`. If the server cannot join parts, the watches that do not fit into one are
     /// interrupted. Interrupted watches become due instead.
-    pub(super) fn restore(&mut self, since: Index, joins_parts: bool) -> Vec<SetWatches> {
+    pub(super) fn restore(&mut self, since: Index, joins_parts: bool) -> Vec<Request> {
         self.replayed = 0;
         self.due.clear();
-        let empty = |zxid| SetWatches {
-            zxid,
-            ..SetWatches::default()
+        let (mut parts, mut part, mut bytes) = (Vec::new(), SetWatches::default(), 0);
+        let mut finish = |part: &mut SetWatches, zxid| {
+            part.zxid = zxid;
+            parts.push(Request::SetWatches(mem::take(part)));
         };
-        let (mut parts, mut bytes) = (Vec::new(), 0);
+        let mut has_several = false;
         for mode in MODES {
             for (path, watch) in self.by_mode[mode as usize].iter_mut() {
                 let length = path.len() + PATH_BYTES;
@@ -161,23 +162,23 @@ impl PersistentWatches {
                     self.due.push((path.clone(), mode));
                     continue;
                 }
-                if parts.is_empty() || joins_parts && bytes + length > PART_BYTES {
-                    parts.push(empty(SetWatches::CONTINUED));
-                    bytes = 0;
+                if joins_parts && bytes > 0 && bytes + length > PART_BYTES {
+                    finish(&mut part, SetWatches::CONTINUED);
+                    (bytes, has_several) = (0, true);
                 }
                 bytes += length;
-                let last = parts.len() - 1;
                 match mode {
-                    WatchMode::Persistent => parts[last].persistent.push(path.clone()),
-                    WatchMode::Recursive => parts[last].recursive.push(path.clone()),
+                    WatchMode::Persistent => part.persistent.push(path.clone()),
+                    WatchMode::Recursive => part.recursive.push(path.clone()),
                 }
             }
         }
-        match &mut parts[..] {
-            [] => {}
-            [only] => only.zxid = since,
-            // It has no watches, so that no limit can refuse it.
-            _ => parts.push(empty(since)),
+        // The last of several has no watches, so that no limit can refuse it.
+        if has_several {
+            finish(&mut part, SetWatches::CONTINUED);
+        }
+        if bytes > 0 {
+            finish(&mut part, since);
         }
         parts
     }
@@ -185,13 +186,21 @@ impl PersistentWatches {
     /// The watches that the server's reply to this part of [`Self::restore`] concerns.
     pub(super) fn restored_by(&self, part: &SetWatches) -> Vec<(String, WatchMode)> {
         let mut watches = Vec::new();
-        let ends_parts = part.persistent.is_empty() && part.recursive.is_empty();
-        for (mode, paths) in MODES.into_iter().zip([&part.recursive, &part.persistent]) {
-            watches.extend(paths.iter().map(|path| (path.clone(), mode)));
-            if ends_parts {
-                let all = self.by_mode[mode as usize].iter();
-                let restored = all.filter(|(_, watch)| !watch.is_interrupted);
-                watches.extend(restored.map(|(path, _)| (path.clone(), mode)));
+        for (mode, paths) in [
+            (WatchMode::Persistent, &part.persistent),
+            (WatchMode::Recursive, &part.recursive),
+        ] {
+            for path in paths {
+                watches.push((path.clone(), mode));
+            }
+        }
+        if watches.is_empty() {
+            for mode in MODES {
+                for (path, watch) in &self.by_mode[mode as usize] {
+                    if !watch.is_interrupted {
+                        watches.push((path.clone(), mode));
+                    }
+                }
             }
         }
         watches

@@ -183,11 +183,13 @@ impl Client {
                 }
                 for part in self.persistent.restore(self.reported_zxid, self.level > 0) {
                     self.is_restoring = true;
-                    let purpose = match part.zxid {
-                        SetWatches::CONTINUED => Purpose::Resume,
+                    let purpose = match &part {
+                        Request::SetWatches(had) if had.zxid == SetWatches::CONTINUED => {
+                            Purpose::Resume
+                        }
                         _ => Purpose::RearmPersistent,
                     };
-                    self.send(now, Request::SetWatches(part), purpose, out);
+                    self.send(now, part, purpose, out);
                 }
                 let keys = self.watches.rearm_all();
                 self.rearm(now, keys, out);
