@@ -1,6 +1,7 @@
 //! `cargo xtask npm`: builds the npm package from `web/client`, and tests it as an application
 //! does.
 
+use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -139,10 +140,27 @@ fn inlined(name: &str, profile: &str, loader: &str) -> Result<String> {
     let compiled = format!("{}/{profile}/otterkeeper_js_{name}.wasm", toolchain::PAGE);
     let folder = crate::target("npm").join(name);
     page::bind(&toolchain::folder().join(compiled), &folder, false)?;
-    let bytes = fs::read(folder.join(page::MODULE))?;
+    let files = [page::MODULE, "otterkeeper.js"].map(|name| fs::read(folder.join(name)));
+    let [bytes, script] = files;
+    let [bytes, script] = number_imports([bytes?, script?])?;
     let module = serde_json::to_string(&encode(&bytes))?;
-    Ok(fs::read_to_string(folder.join("otterkeeper.js"))?
-        + &loader.replace("\"WASM_AS_TEXT\"", &module))
+    Ok(String::from_utf8(script)? + &loader.replace("\"WASM_AS_TEXT\"", &module))
+}
+
+/// Replaces the hash in each import's name, which does not compress, by a number of equal length.
+fn number_imports(files: [Vec<u8>; 2]) -> Result<[Vec<u8>; 2]> {
+    let import = Regex::new(r"(__wbg_\w+?_)([0-9a-f]{16})")?;
+    let mut numbers = HashMap::new();
+    Ok(files.map(|file| {
+        // One character for each byte, because the expression searches only text.
+        let text = String::from_iter(file.into_iter().map(char::from));
+        let numbered = import.replace_all(&text, |name: &Captures| {
+            let next = numbers.len();
+            let number = numbers.entry(name[2].to_owned()).or_insert(next);
+            format!("{}{number:016}", &name[1])
+        });
+        numbered.chars().map(|letter| letter as u8).collect()
+    }))
 }
 
 /// Writes each byte as a digit in base 86, after `y` or `z` if it is 86 or 172 higher than that.
