@@ -40,7 +40,7 @@ pub(super) async fn catch_up(
     } = done;
     let is_behind = |znode: &Znode| {
         let line = &znode.line;
-        low_counters.contains_key(&znode.path) || 0 < line.version || 0 < line.acl_version
+        low_counters.contains_key(&znode.path) || line.version > 0 || line.acl_version > 0
     };
     let mut behind = import
         .znodes()?
